@@ -34,7 +34,7 @@ export {
 } from "./campaign/plan-overrides.ts";
 export type { Fabric, StorageKind } from "./campaign/simulation-plan.ts";
 export { SeededRandom } from "@quorate/wire/random";
-export type { NodeParts } from "./machine/sim-life.ts";
+export type { NodeParts } from "./machine/node-settings.ts";
 export type { FailingRun, Shrunk, ShrinkOptions } from "./campaign/shrink.ts";
 export { shrinkFailure } from "./campaign/shrink.ts";
 export { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { compare, op, type QuorateClient } from "@quorate/client/lib";
 import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
-import type { ServingNode } from "../../../sim/src/applications/sim-server.ts";
+import type { ServingNode } from "../../../sim/src/machine/node-settings.ts";
 import { type Scene, test } from "./scene.ts";
 
 const KEYS = 30_000;

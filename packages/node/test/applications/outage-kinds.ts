@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { Deployment } from "../../../sim/src/applications/deployment.ts";
-import type { SimServer } from "../../../sim/src/applications/sim-server.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 
 /** Takes the cluster away, and returns a function that brings it back. Every follower goes down. */
 type Outage = (cluster: Deployment) => () => void;
 
-function freeze(servers: readonly SimServer[]): () => void {
+function freeze(servers: readonly SimNode[]): () => void {
   for (const { process } of servers) process?.pause();
   return () => {
     for (const { process } of servers) process?.resume();

@@ -10,7 +10,7 @@ const KIB = 1024;
 const SMALL = { budgetBytes: 4096 * KIB };
 
 function budgetsOf({ servers }: Deployment): MemoryBudget[] {
-  return servers.map(({ budget }) => budget ?? assert.fail("a node is down"));
+  return servers.map(({ serving }) => serving?.budget ?? assert.fail("a node is down"));
 }
 
 /** Fills every node's budget with requests of the hosts that are not going to settle. */
@@ -129,7 +129,7 @@ test("connections: on a full plaintext port, a member and another host get in", 
   );
   for (const hog of hogs) hog.watch("k").opened.catch(() => undefined);
   await scene.runFor(1000);
-  const held = full?.budget?.users.users.get("host hog")?.holders.size;
+  const held = full?.serving?.budget.users.users.get("host hog")?.holders.size;
   assert.equal(held, SIM_CONNECTIONS_MAX);
   peer?.crash(true);
   peer?.start();

@@ -2,29 +2,28 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 import { SETTLE_MS } from "../../../sim/src/copies/copy-faults.ts";
-import { CopySite, dataOf, imageOf, install } from "../../../sim/src/copies/copy-site.ts";
+import { CopySite, install } from "../../../sim/src/copies/copy-site.ts";
 import { simAddress } from "../../../sim/src/network/sim-fabric.ts";
 
 async function founded(t: TestContext, size: number): Promise<CopySite> {
-  const copies = new CopySite(1, size, null);
-  const { site } = copies;
+  const site = new CopySite(1, size);
   site.stage.promises.start();
   t.after(() => site.stage.promises.stop());
   site.startAll();
   await site.initialize();
-  await copies.write(1);
+  await site.write(1);
   await site.stage.runFor(SETTLE_MS);
-  return copies;
+  return site;
 }
 
 // Rules: 36
 test("exclusion: a node that is reverted to when it was the only voter steps down for good", async (t) => {
-  const copies = await founded(t, 1);
-  const { site, leader: first } = copies;
-  const image = imageOf(dataOf(first));
-  // After the revert it leads this next term again. The term of another leader would fail the run.
-  await copies.restart(first);
-  await copies.untilHealthy();
+  const site = await founded(t, 1);
+  const { leadingHost: first } = site;
+  const image = first.data.copy();
+  // After the revert it leads this next term again.
+  await site.restart(first);
+  await site.untilHealthy();
   const term = first.status()?.currentTerm;
   site.keepConfirming();
   for (const name of ["n2", "n3"]) {
@@ -34,8 +33,8 @@ test("exclusion: a node that is reverted to when it was the only voter steps dow
   }
   const others = site.hosts.filter((host) => host !== first);
   install(first, image);
-  const heal = copies.cut(first, others);
-  await copies.untilHealthy(others);
+  const heal = site.cut(first, others);
+  await site.untilHealthy(others);
   first.start();
   await site.until("it elects itself", () => first.status()?.role === "leader");
   heal();
@@ -43,19 +42,19 @@ test("exclusion: a node that is reverted to when it was the only voter steps dow
   assert.equal(first.status()?.role, "follower");
   await site.stage.runFor(SETTLE_MS);
 
-  copies.cut(first, others);
-  await copies.restart(first);
+  site.cut(first, others);
+  await site.restart(first);
   await site.stage.runFor(10_000);
   const status = first.status();
   assert.deepEqual([status?.role, status?.leaderId, status?.currentTerm], ["follower", null, term]);
-  await copies.untilHealthy(others);
+  await site.untilHealthy(others);
 });
 
 test("exclusion: the only good member reports no refusal, whether the copies run or not", async (t) => {
-  const copies = await founded(t, 3);
-  const { site, leader } = copies;
-  const images = copies.peersOf(leader).map((host) => ({ host, image: imageOf(dataOf(host)) }));
-  await copies.write(2);
+  const site = await founded(t, 3);
+  const { leadingHost: leader } = site;
+  const images = site.peersOf(leader).map((host) => ({ host, image: host.data.copy() }));
+  await site.write(2);
   for (const { host, image } of images) install(host, image);
   site.startAll();
   await site.stage.runFor(10_000);
@@ -73,11 +72,11 @@ test("exclusion: the only good member reports no refusal, whether the copies run
 });
 
 test("forks: a restarted node's first hello shows all that it had committed", async (t) => {
-  const copies = await founded(t, 3);
-  const { leader } = copies;
-  for (const follower of copies.peersOf(leader)) {
-    await copies.restart(follower);
-    await copies.untilHealthy();
-    assert.equal(leader.helloFrom(follower.settings.name)?.revision, 1);
+  const site = await founded(t, 3);
+  const { leadingHost: leader } = site;
+  for (const follower of site.peersOf(leader)) {
+    await site.restart(follower);
+    await site.untilHealthy();
+    assert.equal(leader.serving?.assembly.transport.callOf(follower.id)?.revision, 1);
   }
 });

@@ -9,7 +9,7 @@ import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
 import { formatOf, NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
 import { settled } from "../../../sim/src/clients/sim-program.ts";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
-import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimSite } from "../../../sim/src/founding/sim-site.ts";
 import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
@@ -20,7 +20,7 @@ const PREVIOUS_LEVEL: StoreLevel = 6;
 const [PREVIOUS, NEWEST] = [formatOf(PREVIOUS_LEVEL), formatOf(NEWEST_LEVEL)];
 const SEEDS = 4;
 
-function setHold(host: SimHost, holdUpgrades: boolean): void {
+function setHold(host: SimNode, holdUpgrades: boolean): void {
   host.settings = { ...host.settings, holdUpgrades };
 }
 
@@ -58,7 +58,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new SeededRandom(`hold ${seed}`);
     site.keepConfirming();
     setHold(n1, false);
-    const restart = async (hosts: readonly SimHost[]): Promise<void> => {
+    const restart = async (hosts: readonly SimNode[]): Promise<void> => {
       for (const host of hosts) host.crash(random.chance(0.5));
       await site.stage.runFor(random.between(0, 3000));
       site.startAll();
@@ -193,7 +193,7 @@ for (const entries of [1, 2, 3]) {
     for (const host of site.hosts) setHold(host, true);
     site.startAll();
     site.init(30_000);
-    const leader = (): SimHost | undefined =>
+    const leader = (): SimNode | undefined =>
       site.hosts.find((host) => {
         const status = host.status();
         return status?.role === "leader" && status.lastLogIndex >= entries;

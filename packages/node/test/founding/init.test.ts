@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestError } from "@quorate/client/lib";
-import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../../sim/src/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { failed, founded, memberIds, succeeded, threeHosts, wipe } from "./sites.ts";
 
-const isReserved = ({ volume }: SimHost): boolean => (volume.record?.reservations.length ?? 0) > 0;
+const isReserved = ({ volume }: SimNode): boolean => (volume.record?.reservations.length ?? 0) > 0;
 
 /** Runs an `init` that is cut off from `hosts` once all nodes have accepted their reservations. */
-async function initCutFrom(site: SimSite, hosts: readonly SimHost[]): Promise<SimInit> {
+async function initCutFrom(site: SimSite, hosts: readonly SimNode[]): Promise<SimInit> {
   site.startAll();
   await site.stage.runFor(100);
   const run = site.init(30_000);
@@ -116,7 +116,7 @@ test("init: a late message of an earlier call cannot found a second lineage", as
   const early = await initCutFrom(site, [n1, n2, n3]);
   wipe(n3);
   const late = site.init(30_000);
-  const isReservedAgain = ({ volume }: SimHost): boolean =>
+  const isReservedAgain = ({ volume }: SimNode): boolean =>
     volume.record?.reservations[0]?.ballot === 2;
   site.onWritten = () => {
     if (!site.hosts.every((host) => isReservedAgain(host))) return;

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
-import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimSite } from "../../../sim/src/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../../sim/src/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { founded, memberIds, threeHosts, wipe } from "./sites.ts";
 
 const LONG_MS = 2 * SIM_REPLACE_MS;
 
-function idOf({ volume }: SimHost): string {
+function idOf({ volume }: SimNode): string {
   return volume.member?.id ?? "";
 }
 
 /** Kills `host` as soon as the leader has admitted it, so that it cannot catch up. */
-async function killWhenAdmitted(site: SimSite, host: SimHost): Promise<void> {
+async function killWhenAdmitted(site: SimSite, host: SimNode): Promise<void> {
   site.onWritten = (written) => {
     if (written === host && host.volume.member !== null) site.stage.after(0, () => host.crash());
   };
@@ -22,7 +22,7 @@ async function killWhenAdmitted(site: SimSite, host: SimHost): Promise<void> {
   site.onWritten = () => undefined;
 }
 
-function hostOfLeader(site: SimSite): SimHost {
+function hostOfLeader(site: SimSite): SimNode {
   const host = site.hosts.find((one) => idOf(one) === site.leader()?.nodeId);
   assert.ok(host !== undefined);
   return host;

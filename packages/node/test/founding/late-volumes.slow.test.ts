@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { RequestError } from "@quorate/client/lib";
-import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
-import { SIM_REPLACE_MS, SimSite } from "../../../sim/src/founding/sim-site.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
+import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
+import { SimSite } from "../../../sim/src/founding/sim-site.ts";
 import { founded, memberIds, succeeded, wipe } from "./sites.ts";
 
 const LONG_MS = 3 * SIM_REPLACE_MS;
@@ -20,13 +21,13 @@ async function foundedWith(t: TestContext, size: number): Promise<SimSite> {
 }
 
 /** Returns a function that mounts the volume. */
-function bootLate(host: SimHost): () => void {
+function bootLate(host: SimNode): () => void {
   const volume = host.swapDisk();
   host.start();
   return () => host.mount(volume);
 }
 
-async function untilHeld(site: SimSite, host: SimHost): Promise<string> {
+async function untilHeld(site: SimSite, host: SimNode): Promise<string> {
   const text = (): string => host.waiting()?.text ?? "";
   await site.until("it waits for an operator", () => text().includes("an operator must confirm"));
   return text();

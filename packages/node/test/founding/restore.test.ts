@@ -6,9 +6,9 @@ import type { RestoreResult, UploadSource } from "@quorate/wire/founding";
 import { restoreCluster } from "@quorate/wire/founding";
 import { Dialer } from "@quorate/wire/net";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
-import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
-import { SIM_REPLACE_MS } from "../../../sim/src/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
 import type { Three } from "./sites.ts";
@@ -18,7 +18,7 @@ const MONDAY = simBackup({ day: "monday", other: "x".repeat(2000) }, { replaces:
 const TUESDAY = simBackup({ day: "tuesday" });
 
 /** The durable steps of a blank node in a restore. */
-const STEPS: Readonly<Record<string, (host: SimHost) => boolean>> = {
+const STEPS: Readonly<Record<string, (host: SimNode) => boolean>> = {
   reserved: ({ volume }) => (volume.record?.reservations.length ?? 0) > 0,
   prepared: ({ volume }) => volume.stage.state !== null,
   created: ({ volume }) => volume.member !== null,
@@ -36,7 +36,7 @@ async function dayOf(site: SimSite): Promise<string> {
   return Buffer.from(found?.value ?? []).toString();
 }
 
-function originOf({ volume }: SimHost) {
+function originOf({ volume }: SimNode) {
   return volume.member?.plan.configuration.origin;
 }
 
@@ -44,7 +44,7 @@ function originOf({ volume }: SimHost) {
 async function strikeAt(
   site: SimSite,
   step: string,
-  strike: (host: SimHost, run: SimInit) => void,
+  strike: (host: SimNode, run: SimInit) => void,
 ): Promise<SimInit> {
   const run = site.init(30_000);
   let hasStruck = false;

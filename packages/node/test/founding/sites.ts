@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import type { InitResult } from "@quorate/wire/founding";
 import { InitError } from "@quorate/wire/founding";
-import type { SimHost } from "../../../sim/src/founding/sim-host.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import { SimSite } from "../../../sim/src/founding/sim-site.ts";
 
 export interface Three {
   readonly site: SimSite;
-  readonly n1: SimHost;
-  readonly n2: SimHost;
-  readonly n3: SimHost;
+  readonly n1: SimNode;
+  readonly n2: SimNode;
+  readonly n3: SimNode;
 }
 
 /** Three simulated hosts with blank disks, not started yet. */
@@ -43,7 +43,7 @@ export function failed(outcome: InitResult | InitError): InitError {
   return outcome;
 }
 
-export function wipe(...hosts: readonly SimHost[]): void {
+export function wipe(...hosts: readonly SimNode[]): void {
   for (const host of hosts) {
     host.swapDisk();
     host.start();

@@ -1,6 +1,6 @@
 import type { RaftMessage } from "@quorate/wire";
 import { encodeFrame } from "@quorate/wire";
-import type { NodeParts } from "../../../sim/src/machine/sim-life.ts";
+import type { NodeParts } from "../../../sim/src/machine/node-settings.ts";
 import type { Output } from "../../src/raft/index.ts";
 import { RaftCore } from "../../src/raft/index.ts";
 

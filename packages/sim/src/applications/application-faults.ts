@@ -4,8 +4,9 @@ import { settled, type SimProgram } from "../clients/sim-program.ts";
 import type { Backup } from "./deployment.ts";
 import { Deployment } from "./deployment.ts";
 import { beginOutage, OUTAGE_KINDS } from "./outage.ts";
-import type { SimServer } from "./sim-server.ts";
+import type { SimNode } from "../machine/sim-node.ts";
 import type { Stage } from "../machine/stage.ts";
+import { FaultPhase } from "../machine/stage.ts";
 
 const GAP_MEAN_MS = 500;
 /** Long enough for a 2 s lease to expire occasionally. */
@@ -43,12 +44,13 @@ export class ApplicationFaults {
   readonly #repairs = new Set<() => void>();
   /** The host that a foreign cluster has taken over, and the programs that are paused or busy. */
   readonly #occupied = new Set<string>();
-  #isActive = true;
+  readonly #phase: FaultPhase;
 
   constructor(stage: Stage, plan: SimulationPlan, targets: FaultTargets) {
     this.#stage = stage;
     this.#targets = targets;
     this.#random = stage.random.fork("faults");
+    this.#phase = new FaultPhase(stage, this.#random);
     const faults: readonly (readonly [Fault, () => void])[] = [
       ["crash", () => this.#crash(this.#server())],
       ["crashLeader", () => this.#crash(targets.cluster.leader ?? this.#server())],
@@ -63,9 +65,9 @@ export class ApplicationFaults {
     const acts = faults.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
     const { onReplaced } = targets;
     const begin = (): void => {
-      if (acts.length > 0) this.#repeat(GAP_MEAN_MS, () => this.#random.pick(acts)());
+      if (acts.length > 0) this.#phase.repeat([GAP_MEAN_MS, () => this.#random.pick(acts)()]);
       if (onReplaced === undefined) return;
-      this.#repeat(OPERATOR_GAP_MEAN_MS, () => this.#operate(onReplaced));
+      this.#phase.repeat([OPERATOR_GAP_MEAN_MS, () => this.#operate(onReplaced)]);
     };
     // Amid other faults, a rollback seldom undoes anything. So most runs begin with an undisturbed one.
     if (onReplaced !== undefined && this.#random.chance(0.7)) {
@@ -77,21 +79,13 @@ export class ApplicationFaults {
 
   /** Ends all faults, and starts all nodes. */
   stop(): void {
-    this.#isActive = false;
+    this.#phase.isOn = false;
     for (const repair of this.#repairs) repair();
     this.#repairs.clear();
-    this.#stage.streams.calm();
+    this.#phase.end();
     const { cluster } = this.#targets;
     for (const { data } of cluster.servers) data.disk.trouble.end();
     cluster.start();
-  }
-
-  #repeat(gapMeanMs: number, act: () => void): void {
-    this.#stage.after(this.#random.exponential(gapMeanMs), () => {
-      if (!this.#isActive) return;
-      act();
-      this.#repeat(gapMeanMs, act);
-    });
   }
 
   #durationMs(): number {
@@ -105,7 +99,7 @@ export class ApplicationFaults {
     });
   }
 
-  #server(): SimServer {
+  #server(): SimNode {
     return this.#random.pick(this.#targets.cluster.servers);
   }
 
@@ -115,12 +109,12 @@ export class ApplicationFaults {
     this.#targets.cluster.servers.find((server) => server.host === host)?.start();
   }
 
-  #crash(server: SimServer): void {
+  #crash(server: SimNode): void {
     server.crash(this.#random.chance(0.5));
     this.#later(() => this.#startAt(server.host));
   }
 
-  #pause({ process, host }: SimServer): void {
+  #pause({ process, host }: SimNode): void {
     this.#stage.trace.record("pause", host, 0);
     process?.pause();
     this.#later(() => process?.resume());
@@ -203,7 +197,7 @@ export class ApplicationFaults {
     const held = slow.map(({ name }) => this.#random.shuffle(this.#stage.streams.hold(name)));
     const disks = cluster.snapshotDisks();
     const rollBack = (): void => {
-      if (this.#isActive) {
+      if (this.#phase.isOn) {
         cluster.restore(disks);
         this.#stage.coverage.add("disksRolledBack");
         onReplaced();
@@ -231,7 +225,7 @@ export class ApplicationFaults {
   }
 
   /** Temporarily runs a one-node cluster, with the same cluster id, at a member's address. */
-  #takeOver(server: SimServer): void {
+  #takeOver(server: SimNode): void {
     const { cluster, deployments } = this.#targets;
     const { host } = server;
     // Taking over a majority of the addresses would amount to a rebuild.

@@ -1,34 +1,37 @@
-import type { NodeId, WatchEvent } from "@quorate/wire";
+import type { WatchEvent, LogEntry } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import type { StoreLimits } from "@quorate/node/internal/kv/state/store-limits";
-import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
+import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import { nodeNames } from "../campaign/simulation-plan.ts";
-import type { Issuer } from "../network/sim-tls.ts";
-import type { SimServerOptions } from "./sim-server.ts";
 import { simAddress } from "../network/sim-fabric.ts";
-import type { ServerData } from "./sim-server.ts";
-import { copyOf, emptyData, SimServer } from "./sim-server.ts";
+import { SimNode } from "../machine/sim-node.ts";
 import type { Stage } from "../machine/stage.ts";
 import { AppliedChanges } from "./applied-changes.ts";
+import { forkLineage, MemberData } from "../disk/sim-volume.ts";
+import type { NodeSettings, ServingNode } from "../machine/node-settings.ts";
+import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 
-export interface DeploymentOptions {
+export interface DeploymentOptions extends Partial<
+  Pick<NodeSettings, "storeLimits" | "issuer" | "budgetBytes">
+> {
   readonly name: string;
   /** Where n1, n2, … run. */
   readonly hosts: readonly string[];
   /** Default: the name. People reuse cluster ids, so two deployments may have the same. */
   readonly clusterId?: string;
-  readonly storeLimits?: StoreLimits;
-  /** Default: the cluster has no certificates. */
-  readonly issuer?: Issuer;
-  readonly observerOf?: SimServerOptions["observerOf"];
-  readonly budgetBytes?: number;
-  readonly etcd?: SimServerOptions["etcd"];
+  /** Called after `onChange`, whenever a node has applied an entry. */
+  readonly onApplied?: (entry: LogEntry, result: KvResult | null, machine: KvStateMachine) => void;
+  /** Default: the nodes do not serve etcd's API. */
+  readonly etcd?: {
+    readonly sessionTtlMs: number;
+    readonly onServing: (node: ServingNode) => void;
+  };
 }
 
 /** The data directories of all nodes, copied at one moment. */
 export interface Backup {
   readonly lineage: AppliedChanges;
-  readonly data: readonly ServerData[];
+  readonly data: readonly MemberData[];
 }
 
 /** A cluster at fixed addresses, which an operator may rebuild, back up and restore. */
@@ -39,8 +42,7 @@ export class Deployment {
   onChange: (event: WatchEvent) => void = () => undefined;
   readonly #stage: Stage;
   readonly #options: DeploymentOptions;
-  readonly #ids: readonly NodeId[];
-  #servers: readonly SimServer[] = [];
+  #servers: readonly SimNode[] = [];
   #lineage: AppliedChanges;
 
   /** The nodes are initially down. */
@@ -48,16 +50,15 @@ export class Deployment {
     this.hosts = options.hosts;
     this.#stage = stage;
     this.#options = options;
-    this.#ids = nodeNames(options.hosts.length);
     this.#lineage = new AppliedChanges(options.name);
-    this.#install([]);
+    this.#install(this.#emptyData());
   }
 
   get endpoints(): string[] {
     return this.hosts.map(simAddress);
   }
 
-  get servers(): readonly SimServer[] {
+  get servers(): readonly SimNode[] {
     return this.#servers;
   }
 
@@ -65,7 +66,7 @@ export class Deployment {
     return this.#lineage;
   }
 
-  get leader(): SimServer | null {
+  get leader(): SimNode | null {
     return this.#servers.find(({ isLeader }) => isLeader) ?? null;
   }
 
@@ -86,7 +87,7 @@ export class Deployment {
   /** Copies all disks at one moment, while the nodes keep running. */
   snapshotDisks(): Backup {
     this.#stage.trace.record("back up", this.#options.name, this.#lineage.revision);
-    return { lineage: this.#lineage, data: this.#servers.map(({ data }) => copyOf(data)) };
+    return { lineage: this.#lineage, data: this.#servers.map(({ data }) => data.copy()) };
   }
 
   restore({ lineage, data }: Backup): void {
@@ -94,7 +95,9 @@ export class Deployment {
     this.#stage.trace.record("restore", this.#options.name, 0);
     this.#lineage.endedAtMs = this.#stage.nowMs;
     this.#lineage = new AppliedChanges(this.#options.name, lineage);
-    this.#install(data.map(copyOf));
+    const copies = data.map((one) => one.copy());
+    forkLineage(copies);
+    this.#install(copies);
   }
 
   /** New, empty data directories, with the same names, addresses and cluster id. */
@@ -103,35 +106,54 @@ export class Deployment {
     this.#stage.trace.record("rebuild", this.#options.name, 0);
     this.#lineage.endedAtMs = this.#stage.nowMs;
     this.#lineage = new AppliedChanges(this.#options.name);
-    this.#install([]);
+    this.#install(this.#emptyData());
   }
 
-  #install(data: readonly ServerData[]): void {
-    const {
-      name,
-      clusterId = name,
-      storeLimits = STORE_LIMITS,
-      issuer,
-      observerOf,
-    } = this.#options;
-    const ids = this.#ids;
-    const configuration = configurationOf({ voters: ids });
-    const place = { clusterId, issuer, hostOf: (id: NodeId) => this.hosts[ids.indexOf(id)] ?? id };
+  #emptyData(): MemberData[] {
+    const configuration = configurationOf({ voters: nodeNames(this.hosts.length) });
+    const checker = this.#stage.newChecker(configuration);
+    return configuration.voters.map((nodeId) => {
+      const incarnation = `${this.#options.name}-${this.lineages.length + 1}-${nodeId}`;
+      return new MemberData({ nodeId, incarnation, configuration, staysLearner: false }, checker);
+    });
+  }
+
+  #install(members: readonly MemberData[]): void {
+    const { name, hosts, etcd } = this.#options;
     const number = this.lineages.push(this.#lineage);
-    this.#servers = ids.map(
-      (id, at) =>
-        new SimServer(this.#stage, {
-          id,
-          place,
-          configuration,
-          storeLimits,
-          data: data[at] ?? emptyData(id, configuration, `${name}-${number}-${id}`),
-          lineage: this.#lineage,
-          observerOf,
-          budgetBytes: this.#options.budgetBytes,
-          etcd: this.#options.etcd,
-          onChange: (event) => this.onChange(event),
-        }),
-    );
+    const initialCluster = members.map(({ id }, at) => ({
+      id,
+      address: simAddress(hosts[at] ?? id),
+    }));
+    const shared = { ...NODE_DEFAULTS, clusterId: name, ...this.#options, ...etcd, initialCluster };
+    this.#servers = members.map((data, at) => {
+      const machine = hosts[at] ?? data.id;
+      const serial = `${name}-${number}-${machine}`;
+      const own = { name: data.id, machine, serial, servesEtcd: etcd !== undefined };
+      return new SimNode(this.#stage, { ...shared, ...own, ...this.#recorder() }, data);
+    });
+  }
+
+  /** Records what one node applies in the current lineage. */
+  #recorder(): Pick<NodeSettings, "observerOf" | "onServing"> {
+    const lineage = this.#lineage;
+    let revision = 0;
+    return {
+      onServing: (node, machine) => {
+        revision = machine.revision;
+        lineage.record(machine, revision, this.#stage.nowMs);
+        this.#options.etcd?.onServing(node);
+      },
+      observerOf: (machine) => ({
+        onStep: () => undefined,
+        onApplied: (entry, result) => {
+          const events = lineage.record(machine, revision, this.#stage.nowMs);
+          for (const event of events) this.onChange(event);
+          revision = machine.revision;
+          this.#options.onApplied?.(entry, result, machine);
+        },
+        onSnapshotInstalled: () => (revision = machine.revision),
+      }),
+    };
   }
 }

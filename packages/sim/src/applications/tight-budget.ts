@@ -69,7 +69,8 @@ export async function checkTightBudget(stage: Stage): Promise<void> {
   requireInvariant(isServed, "Liveness", () => "a cluster with a tiny budget accepts no write");
 
   for (const one of [...greedy, modest]) one.run(() => one.client.close());
-  const isFree = (): boolean => cluster.servers.every(({ budget }) => budget?.usedBytes === 0);
+  const isFree = (): boolean =>
+    cluster.servers.every(({ serving }) => serving?.budget.usedBytes === 0);
   await eventually(isFree, "a node holds memory for clients that have left");
   cluster.stop();
 }

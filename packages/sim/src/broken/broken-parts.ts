@@ -12,7 +12,7 @@ import type {
 import { RaftCore } from "@quorate/node/internal/raft/index";
 import type { Clock } from "@quorate/node/internal/ports/clock";
 import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
-import type { NodeParts } from "../machine/sim-life.ts";
+import type { NodeParts } from "../machine/node-settings.ts";
 
 // Cores and stores with one deliberate bug each, for the canaries.
 

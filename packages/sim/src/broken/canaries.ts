@@ -1,3 +1,6 @@
+import type { CoverageCounts, CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
+import { COVERAGE_MARKS, RARE_MARKS } from "@quorate/node/internal/sim/checkers/coverage";
+import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import {
   ContraryStore,
   createContradictor,
@@ -17,12 +20,9 @@ import {
   voterThatSays,
 } from "./broken-parts.ts";
 import { Campaign, EFFECTIVE_SEEDS_MIN } from "../campaign/campaign.ts";
-import type { CoverageCounts, CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
-import { COVERAGE_MARKS, RARE_MARKS } from "@quorate/node/internal/sim/checkers/coverage";
-import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { PlanOverrides } from "../campaign/plan-overrides.ts";
 import { DISPENSABLE } from "../campaign/plan-overrides.ts";
-import type { NodeParts } from "../machine/sim-life.ts";
+import type { NodeParts } from "../machine/node-settings.ts";
 import type { SimulationFailure } from "../campaign/simulation.ts";
 import { simulate } from "../campaign/simulation.ts";
 import type { StorageKind } from "../campaign/simulation-plan.ts";

@@ -133,7 +133,7 @@ async function tryWrongAddress(
 ): Promise<void> {
   await requireAnswer(administrator, { change: moveTo(wrong.id, NOWHERE), force: true }, "done");
   // After the restart the leader has only the wrong address, but that member can still dial it.
-  for (const node of [leader, wrong]) node.crash(node.disk.unsyncedBatches, true);
+  for (const node of [leader, wrong]) node.crash(true, node.disk.unsyncedBatches);
   for (const node of [leader, wrong]) node.start();
   await requireAnswer(administrator, { change: moveTo(wrong.id, simAddress(wrong.id)) }, "done");
 }

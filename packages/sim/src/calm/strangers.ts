@@ -1,5 +1,4 @@
 import type { Hello, HelloRefused, NodeId, WireMessage } from "@quorate/wire";
-import { NEWEST_LEVEL } from "@quorate/node/internal/kv/primitives/features";
 import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
@@ -17,6 +16,7 @@ import {
 } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { ConnectionError, dial } from "@quorate/wire/net";
+import { NEWEST_LEVEL } from "@quorate/node/internal/kv/primitives/features";
 import type { RaftView } from "@quorate/node/internal/raft/index";
 import { allMembers } from "@quorate/node/internal/raft/index";
 import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
@@ -199,11 +199,11 @@ function inspect(node: SimNode, cluster: SimCluster): Visited | null {
   if (view === null) return null;
   const { configuration } = view;
   const peers = allMembers(configuration).flatMap((id) => {
-    const start = id === node.id ? null : node.identity.peer(id);
+    const start = id === node.id ? null : node.data.identity.peer(id);
     return start === null ? [] : [[id, start] as const];
   });
   const retired = configuration.retired.flatMap((id) => {
-    const identity = cluster.node(id)?.identity;
+    const identity = cluster.node(id)?.data.identity;
     return identity === undefined ? [] : [[id, nextStart(identity)] as const];
   });
   return { id: node.id, view, peers, retired };

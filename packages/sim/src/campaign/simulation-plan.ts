@@ -4,7 +4,7 @@ import type { RaftConfig } from "@quorate/node/internal/raft/index";
 import type { LinkLimit } from "../network/sim-links.ts";
 import type { NetworkFaults } from "../network/sim-network.ts";
 import type { DiskSpeed } from "../disk/sim-storage.ts";
-import type { SnapshotSettings } from "../machine/snapshot-settings.ts";
+import type { SnapshotSettings } from "../machine/node-settings.ts";
 import type { StreamFaults } from "../network/stream-faults.ts";
 
 /** Faults that can occur in any run. Each seed enables about half of them (swarm testing). */

@@ -1,5 +1,7 @@
 import { SeededRandom } from "@quorate/wire/random";
 import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { allMembers, isVoter } from "@quorate/node/internal/raft/index";
 import { FaultInjector } from "./fault-injector.ts";
 import { runApplications } from "../applications/application-run.ts";
 import { runEtcd } from "../etcd/etcd-run.ts";
@@ -7,7 +9,6 @@ import { runPermissions } from "../permissions/permission-run.ts";
 import { Stage } from "../machine/stage.ts";
 import type { SimulationFailure } from "./guarded-run.ts";
 import { alone, catchFailure } from "./guarded-run.ts";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { PlanOverrides } from "./plan-overrides.ts";
 import { PromptReader } from "../clients/prompt-reader.ts";
 import { faultsWithout, overridePlan } from "./plan-overrides.ts";
@@ -34,8 +35,7 @@ import { exerciseMembers } from "../calm/calm-members.ts";
 import { forceSnapshotConflict } from "../calm/calm-snapshots.ts";
 import { crossThinLinks, limitLinks } from "../calm/thin-links.ts";
 import { addImpostor } from "../calm/impostor.ts";
-import { allMembers, isVoter } from "@quorate/node/internal/raft/index";
-import type { NodeParts } from "../machine/sim-life.ts";
+import type { NodeParts } from "../machine/node-settings.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { CreateClient } from "../clients/create-client.ts";
 import { SimLibraryClient } from "../clients/sim-library-client.ts";
@@ -94,7 +94,7 @@ export async function simulate(
   const onEvent = options.onEvent ?? null;
   const staged = stagedRunOf(options.overrides ?? {});
   if (staged !== null) {
-    const stage = new Stage(random, onEvent);
+    const stage = new Stage(random, onEvent, options.parts);
     const act = (): Promise<void> => staged(stage, plan);
     return resultOf(seed, stage, await alone(stage.promises, () => catchFailure(stage.trace, act)));
   }

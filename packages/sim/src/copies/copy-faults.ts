@@ -1,9 +1,10 @@
 /* Each fault starts and ends with a healthy cluster, except where it says otherwise. */
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import type { SimHost } from "../founding/sim-host.ts";
+import type { SimNode } from "../machine/sim-node.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 import type { CopySite } from "./copy-site.ts";
-import { dataOf, imageOf, install } from "./copy-site.ts";
+import { install } from "./copy-site.ts";
+import { forkLineage } from "../disk/sim-volume.ts";
 
 /** Long enough for a start to be on every peer's record. */
 export const SETTLE_MS = 2500;
@@ -28,7 +29,7 @@ export async function clone(site: CopySite): Promise<void> {
   const { random } = site;
   const original = random.pick(site.members);
   const peers = site.peersOf(original);
-  const image = imageOf(dataOf(original));
+  const image = original.data.copy();
   // Without writes the clone lacks nothing, and may have the higher boot number.
   if (random.chance(0.4)) await site.write(random.between(1, 12));
   if (random.chance(0.3)) await restartAll(site, [original]);
@@ -56,14 +57,13 @@ export async function clone(site: CopySite): Promise<void> {
 
 /** A member's disk is reverted while a peer that knows better runs. It is then emptied, and rejoins. */
 export async function revert(site: CopySite): Promise<void> {
-  const { random } = site;
-  const { stage } = site.site;
+  const { random, stage } = site;
   const victim = random.pick(site.members);
   const peers = site.peersOf(victim);
   // A follower that misses the writes would accept the victim's vote.
-  const lagging = random.pick(peers.filter((peer) => peer !== site.leader));
+  const lagging = random.pick(peers.filter((peer) => peer !== site.leadingHost));
   const witnesses = peers.filter((peer) => peer !== lagging);
-  const image = imageOf(dataOf(victim));
+  const image = victim.data.copy();
   if (random.chance(0.2)) await restartAll(site, [victim]);
   const healVictim = site.cut(lagging, [victim]);
   const healOthers = site.cut(lagging, witnesses);
@@ -89,7 +89,7 @@ export async function revert(site: CopySite): Promise<void> {
   allow();
   victim.swapDisk();
   victim.start();
-  await site.site.untilVoters(site.members);
+  await site.untilVoters(site.members);
   await site.untilHealthy();
 }
 
@@ -98,18 +98,18 @@ export async function revert(site: CopySite): Promise<void> {
  * that knows better is away. The others lose its last writes. When it returns, it must stop with them.
  */
 export async function revertUnseen(site: CopySite): Promise<void> {
-  const { random, leader } = site;
+  const { random, leadingHost: leader } = site;
   const others = site.peersOf(leader);
   const victim = random.pick(others);
   const lagging = others.filter((host) => host !== victim);
-  const image = imageOf(dataOf(victim));
+  const image = victim.data.copy();
   // Only the leader sees this start, so it alone would refuse the reverted disk's boot number.
   const healVictim = site.cut(victim, lagging);
   if (random.chance(0.25)) await restartAll(site, [victim], [victim, leader]);
   const heals = [site.cut(leader, lagging)];
   await site.write(random.between(1, 6));
-  const { disk } = dataOf(leader);
-  await site.site.until(
+  const { disk } = leader.data;
+  await site.until(
     "the commit index is stored",
     () => disk.hardState.commitIndex === disk.lastIndex,
   );
@@ -118,6 +118,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   heals.push(site.cut(leader, [victim]));
   const kept = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
   install(victim, image);
+  forkLineage(others.map(({ data }) => data));
   healVictim();
   victim.start();
   await site.untilHealthy(others);
@@ -126,13 +127,13 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   for (const heal of heals) heal();
   leader.mayBeContradicted = true;
   leader.start();
-  await site.site.until("the returning member stops", () => !leader.isRunning);
+  await site.until("the returning member stops", () => !leader.isRunning);
   requireInvariant(
     disk.lastIndex >= kept.lastIndex && disk.lastTerm === kept.lastTerm,
     "Committed Immutable",
     () => `${leader.settings.machine} gave up entries that only it had`,
   );
-  await site.site.stage.runFor(SETTLE_MS);
+  await site.stage.runFor(SETTLE_MS);
   await site.untilHealthy(others);
 }
 
@@ -141,8 +142,7 @@ export async function revertUnseen(site: CopySite): Promise<void> {
  * later started in place of their originals. Those copies must stop, and cost the originals nothing.
  */
 export async function drill(site: CopySite): Promise<void> {
-  const { random, members } = site;
-  const { stage } = site.site;
+  const { random, members, stage } = site;
   const copies = await runDrill(site);
   await site.write(random.between(1, 3));
   await site.untilHealthy();
@@ -150,7 +150,7 @@ export async function drill(site: CopySite): Promise<void> {
   await stage.runFor(SETTLE_MS);
   if (random.chance(0.6)) {
     // After enough starts, neither side looks reverted to the other.
-    for (const host of members) addStarts(dataOf(host), 10);
+    for (const host of members) addStarts(host.data, 10);
     for (const { member } of copies.values()) if (member !== null) addStarts(member, 20);
     await restartAll(site, members);
   }
@@ -160,7 +160,7 @@ export async function drill(site: CopySite): Promise<void> {
   const others = members.filter((host) => !swapped.has(host));
   const undo = [...swapped].map((host) => {
     const original = host.swapDisk(copies.get(host));
-    const allow = site.forbid(host, imageOf(dataOf(host)));
+    const allow = site.forbid(host, host.data.copy());
     host.mayBeContradicted = true;
     host.start();
     return (): void => {
@@ -176,20 +176,21 @@ export async function drill(site: CopySite): Promise<void> {
   if (random.chance(0.8)) away.crash(random.chance(0.6));
   await stage.runFor(random.pick([1, 1500, 6000]));
   away.start();
-  await site.site.until("the copies stop", () => [...swapped].every((host) => !host.isRunning));
+  await site.until("the copies stop", () => [...swapped].every((host) => !host.isRunning));
   await site.untilHealthy(others);
   for (const putBack of undo) putBack();
   await site.untilHealthy();
 }
 
 /** Runs copies of all members, starts the originals again, and returns the disks of the copies. */
-async function runDrill(site: CopySite): Promise<Map<SimHost, SimVolume>> {
+async function runDrill(site: CopySite): Promise<Map<SimNode, SimVolume>> {
   const { random, members } = site;
   // A client that had seen the drill would refuse the originals.
-  const heals = members.map(({ settings }) => site.site.stage.cut(settings.machine, ["writer"]));
+  const heals = members.map(({ settings }) => site.stage.cut(settings.machine, ["writer"]));
   for (const host of members) host.crash();
   const originals = new Map(members.map((host) => [host, host.volume]));
-  for (const host of members) install(host, dataOf(host));
+  for (const host of members) install(host, host.data);
+  forkLineage(members.map(({ data }) => data));
   for (const host of members) host.start();
   await site.untilHealthy();
   // Each election lengthens the log and raises the term, so that a copy could win the originals' votes.
@@ -198,9 +199,8 @@ async function runDrill(site: CopySite): Promise<Map<SimHost, SimVolume>> {
     for (const host of members) host.start();
     await site.untilHealthy();
   }
-  await site.site.stage.runFor(SETTLE_MS);
+  await site.stage.runFor(SETTLE_MS);
   const copies = new Map(members.map((host) => [host, host.swapDisk(originals.get(host))]));
-  site.site.forgetLeaders();
   for (const heal of heals) heal();
   for (const host of members) host.start();
   return copies;
@@ -213,21 +213,21 @@ function addStarts({ identity }: MemberData, count: number): void {
 /** Restarts `hosts` one by one, and each time waits for `working` to recover. */
 export async function restartAll(
   site: CopySite,
-  hosts: readonly SimHost[],
-  working: readonly SimHost[] = site.members,
+  hosts: readonly SimNode[],
+  working: readonly SimNode[] = site.members,
 ): Promise<void> {
   for (const host of hosts) {
     await site.restart(host);
     await site.untilHealthy(working);
   }
-  await site.site.stage.runFor(SETTLE_MS);
+  await site.stage.runFor(SETTLE_MS);
 }
 
 /** Restarts a refused copy and its peers in any order. */
-async function pester(site: CopySite, copy: SimHost, peers: readonly SimHost[]): Promise<void> {
+async function pester(site: CopySite, copy: SimNode, peers: readonly SimNode[]): Promise<void> {
   const { random } = site;
   for (let steps = random.between(1, 6); steps > 0; steps--) {
     await site.restart(random.chance(0.6) ? copy : random.pick(peers));
-    await site.site.stage.runFor(random.below(1500));
+    await site.stage.runFor(random.below(1500));
   }
 }

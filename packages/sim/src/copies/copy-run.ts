@@ -1,5 +1,7 @@
 import { clone, drill, move, restartAll, revert, revertUnseen, SETTLE_MS } from "./copy-faults.ts";
 import { CopySite } from "./copy-site.ts";
+import { alone } from "../campaign/guarded-run.ts";
+import type { NodeParts } from "../machine/node-settings.ts";
 
 export type CopyFault = "restart" | "move" | "clone" | "revert" | "revertUnseen" | "drill";
 
@@ -28,20 +30,19 @@ const FAULTS: Readonly<Record<CopyFault, (site: CopySite) => Promise<void>>> = {
 export async function simulateCopies(
   seed: number,
   onEvent: ((line: string) => void) | null = null,
+  parts: NodeParts = {},
 ): Promise<CopyReport> {
-  const site = new CopySite(seed, seed % 5 === 0 ? 5 : 3, onEvent);
-  const { random, members } = site;
-  const { stage } = site.site;
+  const site = new CopySite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
+  const { random, members, stage } = site;
   const faults: CopyFault[] = [
     random.pick(["restart", "move", "clone"] as const),
     "clone",
     members.length === 3 && random.chance(0.35) ? "revertUnseen" : "revert",
   ];
   if (faults.includes("revert") && seed % 4 !== 2) faults.push("drill");
-  stage.promises.start();
-  try {
-    site.site.startAll();
-    await site.site.initialize();
+  return await alone(stage.promises, async () => {
+    site.startAll();
+    await site.initialize();
     for (const fault of faults) {
       await site.write(random.between(1, 8));
       await site.untilHealthy();
@@ -51,7 +52,5 @@ export async function simulateCopies(
       if (fault !== "revertUnseen") await site.checkWrites();
     }
     return { digest: stage.trace.digest(), faults };
-  } finally {
-    await stage.promises.stop();
-  }
+  });
 }

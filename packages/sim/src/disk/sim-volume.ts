@@ -9,17 +9,82 @@ import type {
 import type { Seal, SealStore } from "@quorate/node/internal/storage/directory/seal";
 import { ContentHash } from "@quorate/node/internal/storage/snapshot/snapshot-file";
 import { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+import type { ClusterChecker } from "@quorate/node/internal/sim/checkers/cluster-checker";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { assert } from "@quorate/node/internal/raft/index";
+import type { OnDurable } from "@quorate/node/internal/sim/disk/sim-disk";
 import { SimIdentity } from "./sim-identity.ts";
 import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 import { SimKeptData } from "./sim-kept-data.ts";
 
 /** The data directory of a member. */
-export interface MemberData {
+export class MemberData {
   readonly id: NodeId;
   readonly plan: DirectoryPlan;
   readonly disk: SimDisk;
   readonly identity: SimIdentity;
   readonly snapshots: SimSnapshotFiles;
+  /** The checker of its lineage. */
+  checker: ClusterChecker;
+  /** It is a copy, and `checker` still observes the original in its place. */
+  needsFork: boolean;
+
+  constructor(plan: DirectoryPlan, checker: ClusterChecker, original: MemberData | null = null) {
+    this.id = plan.nodeId;
+    this.plan = plan;
+    this.checker = checker;
+    this.needsFork = original !== null;
+    const onDurable: OnDurable = (before, disk) => {
+      this.#checkSnapshotFile();
+      this.checker.becameDurable(this.id, before, disk);
+    };
+    const hashAt = (index: number): number | null => this.checker.ledger.chainHashAt(index);
+    if (original === null) {
+      this.disk = new SimDisk(plan.configuration, onDurable, hashAt);
+      this.identity = new SimIdentity(this.id, plan.incarnation);
+      this.snapshots = new SimSnapshotFiles();
+      checker.nodeAdded(this.id, this.disk);
+    } else {
+      this.disk = SimDisk.copyOf(original.disk, onDurable, hashAt);
+      this.identity = original.identity.copy();
+      this.snapshots = SimSnapshotFiles.copyOf(original.snapshots);
+      this.snapshots.crash();
+    }
+  }
+
+  /** What an image of the disk holds: everything that is durable now. */
+  copy(): MemberData {
+    return new MemberData(this.plan, this.checker, this);
+  }
+
+  /** The log may depend on a snapshot only once the whole file is durable. */
+  #checkSnapshotFile(): void {
+    const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
+    requireInvariant(
+      lastIncludedIndex === 0 ||
+        this.snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm) !== null,
+      "Snapshot Durable",
+      () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that is incomplete`,
+    );
+  }
+}
+
+/**
+ * From now on these members are checked as a lineage of their own. Copies may reuse the terms and
+ * indexes that their originals have used since, which Raft's invariants forbid within one lineage.
+ */
+export function forkLineage(members: readonly MemberData[]): void {
+  const checker = members[0]?.checker.fork(new Map(members.map(({ id, disk }) => [id, disk])));
+  assert(checker !== undefined, "a lineage without members");
+  for (const data of members) [data.checker, data.needsFork] = [checker, false];
+}
+
+/** How a run follows the nodes that create their own data. */
+export interface VolumeObserver {
+  /** The checker of the lineage that a new member belongs to. */
+  readonly checkerOf: (plan: DirectoryPlan) => ClusterChecker;
+  /** Called after each durable step of a blank node, and before it can reply. */
+  readonly onWritten: () => void;
 }
 
 /** Writing takes several turns, so that a crash or another plan can come in between. */
@@ -61,10 +126,10 @@ class SimStage implements RestoreStage {
   }
 }
 
-/** A disk that starts blank, and can be detached from its host and attached again. */
+/** A disk that may be blank, and can be detached from its host and attached again. */
 export class SimVolume implements WaitingDirectory, SealStore {
   record: WaitingRecord | null = null;
-  member: MemberData | null = null;
+  member: MemberData | null;
   /** Not null while it is sealed for a recovery. */
   kept: SimKeptData<MemberData> | null = null;
   #recoveredBy: RecoveryPlan | null = null;
@@ -72,13 +137,13 @@ export class SimVolume implements WaitingDirectory, SealStore {
   isReplaced = false;
   /** Another volume is mounted over it. */
   isHidden = false;
-  readonly stage: SimStage;
-  readonly #onWritten: () => void;
+  readonly stage: SimStage = new SimStage(() => this.#onWritten());
+  readonly #observer: VolumeObserver | null;
+  readonly #onWritten = (): void => this.#observer?.onWritten();
 
-  /** `onWritten` is called after each durable step of a blank node, and before it can reply. */
-  constructor(onWritten: () => void) {
-    this.stage = new SimStage(onWritten);
-    this.#onWritten = onWritten;
+  constructor(member: MemberData | null, observer: VolumeObserver | null = null) {
+    this.member = member;
+    this.#observer = observer;
   }
 
   isCovered(): boolean {
@@ -109,13 +174,8 @@ export class SimVolume implements WaitingDirectory, SealStore {
   create(plan: DirectoryPlan): void {
     this.#recoveredBy = this.kept?.seal.plan ?? null;
     this.kept = null;
-    this.member = {
-      id: plan.nodeId,
-      plan,
-      disk: new SimDisk(plan.configuration, () => undefined),
-      identity: new SimIdentity(plan.nodeId, plan.incarnation),
-      snapshots: new SimSnapshotFiles(),
-    };
+    assert(this.#observer !== null, "only a node with auto-join creates its own data");
+    this.member = new MemberData(plan, this.#observer.checkerOf(plan));
     for (const [id, row] of plan.peers ?? []) this.member.identity.remember(id, row);
     if (plan.restored !== undefined) this.stage.moveTo(this.member, plan.restored);
     this.#onWritten();

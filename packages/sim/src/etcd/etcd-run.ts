@@ -1,12 +1,12 @@
 import { RequestError } from "@quorate/client/lib";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
 import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
 import type { Stage } from "../machine/stage.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { settled, SimProgram } from "../clients/sim-program.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import type { EtcdWorld } from "./etcd-calls.ts";
@@ -77,7 +77,7 @@ function deploy({ stage, ledger }: EtcdWorld, frontEnds: Map<string, FrontEnd>):
     name: "main",
     hosts: HOSTS,
     storeLimits: random.chance(0.25) ? SMALL_QUOTA : STORE_LIMITS,
-    observerOf: () => ({ onStep: () => undefined, onApplied: (entry) => ledger.applied(entry) }),
+    onApplied: (entry) => ledger.applied(entry),
     etcd: {
       sessionTtlMs: random.chance(0.6) ? SHORT_SESSION_MS : SESSION_TTL_DEFAULT_MS,
       onServing: (node) => frontEnds.set(node.id, new FrontEnd(node)),

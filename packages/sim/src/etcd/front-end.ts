@@ -2,8 +2,8 @@ import type { SessionOperation } from "@quorate/wire";
 import { Backend } from "@quorate/node/internal/api/etcd/backend";
 import type { Handlers } from "@quorate/node/internal/api/etcd/rpc";
 import { createHandlers } from "@quorate/node/internal/api/etcd/services/index";
-import type { ServingNode } from "../applications/sim-server.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { ServingNode } from "../machine/node-settings.ts";
 import { SimConnection } from "./sim-call.ts";
 
 /** The real etcd front end of one process, and what its clients have seen of it. */

@@ -4,7 +4,7 @@ import { EtcdError, GRPC_PREFIX_BYTES, METHODS } from "@quorate/wire/etcd";
 import { timedOut } from "@quorate/node/internal/api/etcd/errors";
 import type { Call, ClientConnection, Handlers } from "@quorate/node/internal/api/etcd/rpc";
 import type { Account } from "@quorate/node/internal/budget/account";
-import type { ServingNode } from "../applications/sim-server.ts";
+import type { ServingNode } from "../machine/node-settings.ts";
 
 /** Something that ends once, and notifies its listeners. */
 class Ending {

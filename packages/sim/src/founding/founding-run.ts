@@ -4,8 +4,12 @@ import { majorityOf } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { RestoreChoices } from "./restore-choices.ts";
-import type { SimHost } from "./sim-host.ts";
-import { SIM_REPLACE_MS, SimSite } from "./sim-site.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { SIM_REPLACE_MS } from "./host-group.ts";
+import { SimSite } from "./sim-site.ts";
+import { alone } from "../campaign/guarded-run.ts";
+import type { NodeParts } from "../machine/node-settings.ts";
+import { FaultPhase } from "../machine/stage.ts";
 
 const FAULTS_MS = 30_000;
 
@@ -33,13 +37,13 @@ export async function simulateFounding(
   seed: number,
   onEvent: ((line: string) => void) | null = null,
   restores = false,
+  parts: NodeParts = {},
 ): Promise<FoundingReport> {
-  const site = new SimSite(seed, seed % 5 === 0 ? 5 : 3, onEvent);
+  const site = new SimSite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
   const faults = new FoundingFaults(site, seed % 4 !== 3);
   const { stage } = site;
   const choices = restores ? new RestoreChoices(site, faults.anchor) : null;
-  stage.promises.start();
-  try {
+  return await alone(stage.promises, async () => {
     site.startAll();
     site.keepWriting();
     faults.start();
@@ -64,9 +68,7 @@ export async function simulateFounding(
       writes: site.acknowledgedCount,
       endedWithoutQuorum: isLost,
     };
-  } finally {
-    await stage.promises.stop();
-  }
+  });
 }
 
 /** Faults at random times, and aimed at the moments just after a step of founding or joining. */
@@ -77,15 +79,16 @@ class FoundingFaults {
   readonly #random: SeededRandom;
   readonly #keepsMajority: boolean;
   /** Keeps its disk. With all disks gone, a new lineage is what `init` is for. */
-  readonly anchor: SimHost;
+  readonly anchor: SimNode;
   /** Hosts that have lost a disk, and do not vote again yet. */
-  readonly #wiped = new Set<SimHost>();
+  readonly #wiped = new Set<SimNode>();
   #hasLed = false;
-  #isOn = false;
+  readonly #phase: FaultPhase;
 
   constructor(site: SimSite, keepsMajority: boolean) {
     this.#site = site;
     this.#random = site.stage.random.fork("faults");
+    this.#phase = new FaultPhase(site.stage, this.#random);
     this.#keepsMajority = keepsMajority;
     this.anchor = this.#random.pick(site.hosts);
   }
@@ -93,39 +96,31 @@ class FoundingFaults {
   start(): void {
     const site = this.#site;
     const random = this.#random;
-    this.#isOn = true;
     site.stage.streams.faults = {
       ...CALM_STREAMS,
       latencyMeanUs: random.pick([150, 3000, 20_000]),
       resetChance: random.pick([0, 0, 0.01]),
     };
     const aimChance = random.pick([0.1, 0.3, 0.6]);
-    const aim = (host: SimHost): void => {
+    const aim = (host: SimNode): void => {
       if (!random.chance(aimChance)) return;
       const target = random.chance(0.5) ? host : random.pick(site.hosts);
-      site.stage.after(random.pick([0, 0, random.below(50)]), () => this.#strike(target));
+      this.#phase.after(random.pick([0, 0, random.below(50)]), () => this.#strike(target));
     };
     site.onWritten = (host) => {
       // The first record of a blank disk is no step: a fault there would only repeat itself.
       if (host.volume.member !== null || host.volume.record?.reservations.length !== 0) aim(host);
     };
     site.onChange = aim;
-    this.#every(random.pick([1500, 5000]), () => this.#strike(random.pick(site.hosts)));
-    this.#every(random.pick([300, 2000]), () => this.#runInit());
+    this.#phase.repeat(
+      [random.pick([1500, 5000]), () => this.#strike(random.pick(site.hosts))],
+      [random.pick([300, 2000]), () => this.#runInit()],
+    );
   }
 
   stop(): void {
-    this.#isOn = false;
-    this.#site.stage.streams.calm();
+    this.#phase.end();
     this.#site.startAll();
-  }
-
-  #every(meanMs: number, act: () => void): void {
-    this.#site.stage.after(this.#random.exponential(meanMs), () => {
-      if (!this.#isOn) return;
-      act();
-      this.#every(meanMs, act);
-    });
   }
 
   /** Several at once, some killed midway, and some with messages that arrive seconds late. */
@@ -135,13 +130,12 @@ class FoundingFaults {
     this.#hasLed ||= this.#site.leader() !== null;
     if (this.#hasLed && random.chance(0.7)) return;
     for (let count = random.between(1, 2); count > 0; count--) {
-      const { machine, process } = this.#site.init(6000, random.pick(hosts).address);
+      const { machine, kill } = this.#site.init(6000, random.pick(hosts).address);
       const stepMs = stage.streams.faults.latencyMeanUs / 1000;
       stage.after(random.unit() * 40 * stepMs, () => {
         if (random.chance(0.5)) {
-          process.kill();
-          stage.streams.down(machine, true);
-        } else if (this.#isOn) {
+          kill();
+        } else if (this.#phase.isOn) {
           const { machine: slow } = random.pick(hosts).settings;
           stage.streams.block(machine, slow);
           stage.after(random.below(3000), () => stage.streams.unblock(machine, slow));
@@ -150,16 +144,12 @@ class FoundingFaults {
     }
   }
 
-  #strike(host: SimHost): void {
-    if (!this.#isOn) return;
-    const { stage, hosts } = this.#site;
+  #strike(host: SimNode): void {
+    const { stage } = this.#site;
     const random = this.#random;
     const kind = random.pick(["crash", "wipe", "wipe", "cut"]);
     if (kind === "cut") {
-      const others = hosts
-        .filter((other) => other !== host)
-        .map(({ settings }) => settings.machine);
-      stage.after(random.below(2 * SIM_REPLACE_MS), stage.cut(host.settings.machine, others));
+      stage.after(random.below(2 * SIM_REPLACE_MS), this.#site.cut(host));
       return;
     }
     if (kind === "wipe" && this.#mayWipe(host)) this.#wipe(host);
@@ -167,7 +157,7 @@ class FoundingFaults {
     stage.after(random.pick([1, 50, 1000, 12_000]) * random.unit(), () => host.start());
   }
 
-  #mayWipe(host: SimHost): boolean {
+  #mayWipe(host: SimNode): boolean {
     const site = this.#site;
     for (const wiped of this.#wiped) if (site.isVoter(wiped)) this.#wiped.delete(wiped);
     const kept = site.hosts.length - new Set([...this.#wiped, host]).size;
@@ -177,7 +167,7 @@ class FoundingFaults {
     return !this.#keepsMajority;
   }
 
-  #wipe(host: SimHost): void {
+  #wipe(host: SimNode): void {
     this.#hasLed ||= this.#site.leader() !== null;
     this.wipes[this.#hasLed ? "lateWipes" : "earlyWipes"] += 1;
     this.#wiped.add(host);

@@ -1,9 +1,13 @@
 import { InitError } from "@quorate/wire/founding";
 import type { SeededRandom } from "@quorate/wire/random";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import type { SimHost } from "./sim-host.ts";
-import { SIM_REPLACE_MS, SimSite } from "./sim-site.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { SIM_REPLACE_MS } from "./host-group.ts";
+import { SimSite } from "./sim-site.ts";
 import type { SimVolume } from "../disk/sim-volume.ts";
+import { alone } from "../campaign/guarded-run.ts";
+import type { NodeParts } from "../machine/node-settings.ts";
+import { FaultPhase } from "../machine/stage.ts";
 
 const FAULTS_MS = 45_000;
 const SIZES = [7, 3, 4, 5] as const;
@@ -30,12 +34,12 @@ export interface LateVolumeReport {
 export async function simulateLateVolumes(
   seed: number,
   onEvent: ((line: string) => void) | null = null,
+  parts: NodeParts = {},
 ): Promise<LateVolumeReport> {
-  const site = new SimSite(seed, SIZES[seed % SIZES.length] ?? 3, onEvent);
+  const site = new SimSite(seed, SIZES[seed % SIZES.length] ?? 3, onEvent, parts);
   const faults = new VolumeFaults(site);
   const { stage } = site;
-  stage.promises.start();
-  try {
+  return await alone(stage.promises, async () => {
     site.startAll();
     const outcome = await site.initialize();
     requireInvariant(!(outcome instanceof InitError), "Liveness", () => "init fails");
@@ -53,9 +57,7 @@ export async function simulateLateVolumes(
     });
     await site.checkWrites();
     return { digest: stage.trace.digest(), ...faults.counts };
-  } finally {
-    await stage.promises.stop();
-  }
+  });
 }
 
 class VolumeFaults {
@@ -68,39 +70,40 @@ class VolumeFaults {
   readonly #site: SimSite;
   readonly #random: SeededRandom;
   /** The volumes that are not mounted. */
-  readonly #late = new Map<SimHost, SimVolume>();
+  readonly #late = new Map<SimNode, SimVolume>();
   /** What a host has left in the directory under its volume. */
-  readonly #rootDisks = new Map<SimHost, SimVolume>();
-  #isOn = false;
+  readonly #rootDisks = new Map<SimNode, SimVolume>();
+  readonly #phase: FaultPhase;
 
   constructor(site: SimSite) {
     this.#site = site;
     this.#random = site.stage.random.fork("volumes");
+    this.#phase = new FaultPhase(site.stage, this.#random);
   }
 
   start(): void {
     const site = this.#site;
     const random = this.#random;
-    const anyHost = (): SimHost => random.pick(site.hosts);
-    this.#isOn = true;
+    const anyHost = (): SimNode => random.pick(site.hosts);
     const returnChance = random.pick([0, 0.15, 0.4]);
     // The volume returns, or the leader dies, just as the successor is added or gets its vote.
     site.onChange = (leader) => {
       const late = [...this.#late.keys()];
       if (late.length > 0 && random.chance(returnChance)) {
-        this.#after(random.pick([0, 1, 20]), () => this.#mount(random.pick(late)));
+        this.#phase.after(random.pick([0, 1, 20]), () => this.#mount(random.pick(late)));
       }
-      if (random.chance(0.1)) this.#after(random.below(20), () => this.#restart(leader));
+      if (random.chance(0.1)) this.#phase.after(random.below(20), () => this.#restart(leader));
     };
-    this.#every(random.pick([700, 2000]), () => this.#bootLate(anyHost()));
-    this.#every(random.pick([4000, 15_000]), () => this.#disturb(anyHost()));
-    this.#every(random.pick([2000, 20_000]), () => this.#attend(anyHost()));
+    this.#phase.repeat(
+      [random.pick([700, 2000]), () => this.#bootLate(anyHost())],
+      [random.pick([4000, 15_000]), () => this.#disturb(anyHost())],
+      [random.pick([2000, 20_000]), () => this.#attend(anyHost())],
+    );
   }
 
   stop(): void {
-    this.#isOn = false;
+    this.#phase.end();
     for (const host of this.#late.keys()) this.#mount(host);
-    this.#site.stage.streams.calm();
     this.#site.startAll();
   }
 
@@ -110,13 +113,13 @@ class VolumeFaults {
   }
 
   /** Follows the advice of `status` for a volume whose member was replaced. */
-  emptyIfReplaced(host: SimHost): void {
+  emptyIfReplaced(host: SimNode): void {
     if (this.#late.has(host) || host.status()?.retired !== true) return;
     host.swapDisk();
     host.start();
   }
 
-  #bootLate(host: SimHost): void {
+  #bootLate(host: SimNode): void {
     const site = this.#site;
     const random = this.#random;
     // Mostly in turn: hosts that are blank at once leave no quorum to replace them.
@@ -127,10 +130,10 @@ class VolumeFaults {
     this.#late.set(host, host.swapDisk(root));
     host.start();
     const lateMs = random.pick([2, 6, 15, 30]) * SIM_REPLACE_MS * random.unit();
-    this.#after(lateMs, () => this.#mount(host));
+    this.#phase.after(lateMs, () => this.#mount(host));
   }
 
-  #mount(host: SimHost): void {
+  #mount(host: SimNode): void {
     const volume = this.#late.get(host);
     if (volume === undefined) return;
     const waiting = host.waiting();
@@ -142,13 +145,10 @@ class VolumeFaults {
     host.mount(volume);
   }
 
-  #disturb(host: SimHost): void {
-    const { stage, hosts } = this.#site;
+  #disturb(host: SimNode): void {
     const kind = this.#random.pick(["crash", "crash", "cut", "loss"]);
     if (kind === "cut") {
-      const others = hosts.filter((one) => one !== host).map(({ settings }) => settings.machine);
-      const heal = stage.cut(host.settings.machine, others);
-      stage.after(this.#random.below(2 * SIM_REPLACE_MS), heal);
+      this.#site.stage.after(this.#random.below(2 * SIM_REPLACE_MS), this.#site.cut(host));
       return;
     }
     // Beside other missing voters, a lost disk could cost the quorum whatever the leader does.
@@ -157,7 +157,7 @@ class VolumeFaults {
   }
 
   /** An operator who knows which hosts are on their volumes, and confirms only those. */
-  #attend(host: SimHost): void {
+  #attend(host: SimNode): void {
     if (this.#late.has(host)) return;
     this.emptyIfReplaced(host);
     const id = host.volume.member?.id;
@@ -165,21 +165,10 @@ class VolumeFaults {
     if (member?.provisional === true) this.#site.change({ kind: "promote", id: member.id });
   }
 
-  #restart(host: SimHost): void {
+  #restart(host: SimNode): void {
     host.crash(this.#random.chance(0.7));
-    this.#after(this.#random.pick([50, 1000, 6000]) * this.#random.unit(), () => host.start());
-  }
-
-  #every(meanMs: number, act: () => void): void {
-    this.#after(this.#random.exponential(meanMs), () => {
-      act();
-      this.#every(meanMs, act);
-    });
-  }
-
-  #after(delayMs: number, act: () => void): void {
-    this.#site.stage.after(delayMs, () => {
-      if (this.#isOn) act();
-    });
+    this.#phase.after(this.#random.pick([50, 1000, 6000]) * this.#random.unit(), () =>
+      host.start(),
+    );
   }
 }

@@ -2,7 +2,7 @@ import { isRestoredFrom } from "@quorate/wire/founding";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { SimBackup } from "./sim-backup.ts";
 import { simBackup } from "./sim-backup.ts";
-import type { SimHost } from "./sim-host.ts";
+import type { SimNode } from "../machine/sim-node.ts";
 import type { SimSite } from "./sim-site.ts";
 
 /** Longer than an `init` of the run can go on. */
@@ -15,7 +15,7 @@ export class RestoreChoices {
   readonly #backups: readonly SimBackup[] = NAMES.map((name) => simBackup({ saved: name }));
 
   /** `anchor` never loses its disk, and so never forgets that a restore has begun. */
-  constructor(site: SimSite, anchor: SimHost) {
+  constructor(site: SimSite, anchor: SimNode) {
     this.#site = site;
     const random = site.stage.random.fork("backups");
     site.chooseBackup = () => {

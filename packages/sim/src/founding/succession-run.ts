@@ -1,26 +1,21 @@
-import { clientHello } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import type { InitOptions, UploadSource } from "@quorate/wire/founding";
 import { initCluster, restoreCluster } from "@quorate/wire/founding";
-import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
-import { Stage } from "../machine/stage.ts";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { RaftView } from "@quorate/node/internal/raft/index";
+import { Stage } from "../machine/stage.ts";
 import { settled, SimProgram } from "../clients/sim-program.ts";
-import { SimProcess } from "../machine/sim-process.ts";
-import { simAddress } from "../network/sim-fabric.ts";
-import { SimStack } from "../network/sim-stack.ts";
 import { simBackup } from "./sim-backup.ts";
-import { SimHost } from "./sim-host.ts";
-import { SIM_REPLACE_MS } from "./sim-site.ts";
+import type { SimNode } from "../machine/sim-node.ts";
 import type { SimVolume } from "../disk/sim-volume.ts";
+import { alone } from "../campaign/guarded-run.ts";
+import type { NodeParts } from "../machine/node-settings.ts";
+import { HostGroup } from "./host-group.ts";
 
 const CLIENTS = 3;
-const CHECK_INTERVAL_MS = 100;
-const WAIT_MAX_MS = 120_000;
-const START_WALL_MS = 1.9e12;
 
 /** What happened in a run, so that a test can tell that it was not trivial. */
 export interface SuccessionReport {
@@ -38,6 +33,7 @@ export interface SuccessionReport {
 export interface SuccessionOptions {
   /** A deliberate mistake, to prove that the checks notice it: the successor names no predecessor. */
   readonly forgetsOrigin?: boolean;
+  readonly parts?: NodeParts;
   readonly onEvent?: (line: string) => void;
 }
 
@@ -53,13 +49,8 @@ export async function simulateSuccession(
   options: SuccessionOptions = {},
 ): Promise<SuccessionReport> {
   const run = new SuccessionRun(seed, options);
-  run.stage.promises.start();
-  try {
-    await run.play();
-    return run.report;
-  } finally {
-    await run.stage.promises.stop();
-  }
+  await alone(run.stage.promises, () => run.play());
+  return run.report;
 }
 
 interface Client {
@@ -68,8 +59,7 @@ interface Client {
   generation: number;
 }
 
-class SuccessionRun {
-  readonly stage: Stage;
+class SuccessionRun extends HostGroup {
   readonly report: SuccessionReport = {
     splitWrites: 0,
     recoveries: 0,
@@ -79,29 +69,22 @@ class SuccessionRun {
   };
   readonly #options: SuccessionOptions;
   readonly #random: SeededRandom;
-  readonly #hosts: SimHost[];
   readonly #clients: Client[] = [];
   /** The first revision of each lineage after the first, which tells who sent a reply. */
   readonly #firstRevisions: number[] = [];
   /** Disks that were taken out at a restore. */
-  readonly #attic: (readonly [SimHost, SimVolume])[] = [];
+  readonly #attic: (readonly [SimNode, SimVolume])[] = [];
 
   constructor(seed: number, options: SuccessionOptions) {
-    this.stage = new Stage(new SeededRandom(`succession ${seed}`), options.onEvent);
+    const random = new SeededRandom(`succession ${seed}`);
+    super(new Stage(random, options.onEvent, options.parts), seed % 3 === 0 ? 5 : 3);
     this.#options = options;
     this.#random = this.stage.random.fork("disasters");
-    const names = Array.from({ length: seed % 3 === 0 ? 5 : 3 }, (_, at) => `n${at + 1}`);
-    const initialCluster = names.map((id) => ({ id, address: simAddress(id) }));
-    const settings = { initialCluster, autoReplaceMs: SIM_REPLACE_MS };
-    const events = { onWritten: () => undefined, onStep: (host: SimHost) => checkPeers(host) };
-    this.#hosts = names.map(
-      (name) => new SimHost(this.stage, { ...settings, name, machine: name }, events),
-    );
   }
 
   async play(): Promise<void> {
-    for (const host of this.#hosts) host.start();
-    await this.#operate("init", this.#hosts, initCluster);
+    this.startAll();
+    await this.#operate("init", this.hosts, initCluster);
     for (let at = 1; at <= CLIENTS; at++) this.#startClient(`client${at}`);
     await this.#untilWhole();
     for (let left = this.#random.between(1, 2); left > 0; left--) await this.#disaster();
@@ -117,7 +100,7 @@ class SuccessionRun {
     // A client looks for a successor at the voters that it knows, and refreshes them every 5 s.
     if (this.#firstRevisions.length > 0) await stage.runFor(6000);
     const backup = this.#backUp();
-    const hosts = random.shuffle(this.#hosts);
+    const hosts = random.shuffle(this.hosts);
     const lost = hosts.splice(random.between(1, hosts.length - 1));
     const sides = [hosts, lost].map((side) => side.map(({ settings }) => settings.machine));
     const operator = `operator${this.#firstRevisions.length}`;
@@ -133,7 +116,7 @@ class SuccessionRun {
     for (const host of hosts) host.start();
     // A recovery is refused until a surviving leader has stepped down.
     if (recovers) await stage.runFor(2000);
-    const wallMs = START_WALL_MS + Math.floor(stage.nowMs);
+    const { wallMs } = this;
     this.#firstRevisions.push(wallMs * 1000);
     await this.#operate(operator, hosts, (options) =>
       recovers
@@ -152,24 +135,24 @@ class SuccessionRun {
   }
 
   /** For a while the old lineage is whole again, at all addresses, and the successor is down. */
-  async #rollBack(before: readonly (readonly [SimHost, SimVolume])[], heals: (() => void)[]) {
+  async #rollBack(before: readonly (readonly [SimNode, SimVolume])[], heals: (() => void)[]) {
     this.report.rollbacks += 1;
     const restored = before.map(([host, volume]) => [host, host.swapDisk(volume)] as const);
     for (const heal of heals) heal();
-    for (const host of this.#hosts) host.start();
+    this.startAll();
     await this.stage.runFor(8000);
     for (const [host, volume] of restored) host.swapDisk(volume);
     for (const [host] of restored) host.start();
   }
 
   /** These hosts have old data: they must stop by themselves, and join once they are wiped. */
-  async #retire(hosts: readonly SimHost[]): Promise<void> {
+  async #retire(hosts: readonly SimNode[]): Promise<void> {
     for (const host of hosts) host.start();
-    await this.#until("every old member stops", () =>
+    await this.until("every old member stops", () =>
       hosts.every(({ volume, isRunning }) => volume.isReplaced && !isRunning),
     );
     this.report.stopped += hosts.length;
-    await this.#until("every client moves, however few members the successor has", () =>
+    await this.until("every client moves, however few members the successor has", () =>
       this.#clients.every(({ generation }) => generation === this.#firstRevisions.length),
     );
     for (const host of hosts) {
@@ -180,8 +163,8 @@ class SuccessionRun {
   }
 
   #untilWhole(): Promise<void> {
-    const hosts = this.#hosts;
-    const isWhole = (host: SimHost): boolean => {
+    const hosts = this.hosts;
+    const isWhole = (host: SimNode): boolean => {
       const status = host.status();
       if (status === null || status.commitIndex < status.configurationIndex) return false;
       const { members, leaderId, origin = null } = status;
@@ -194,21 +177,21 @@ class SuccessionRun {
     };
     const isCurrent = ({ generation }: Client): boolean =>
       generation === this.#firstRevisions.length;
-    return this.#until(
+    return this.until(
       "every host votes in the last lineage, and every client uses it",
       () => hosts.every(isWhole) && this.#clients.every(isCurrent),
     );
   }
 
   #backUp(): UploadSource {
-    const { origin = null, replaces = [] } = this.#hosts[0]?.status() ?? {};
+    const { origin = null, replaces = [] } = this.hosts[0]?.status() ?? {};
     const lineage = this.#options.forgetsOrigin === true ? { origin: null } : { origin, replaces };
     return simBackup({ key: "saved" }, lineage);
   }
 
   #startClient(name: string): void {
     const random = this.stage.random.fork(name);
-    const addresses = random.shuffle(this.#hosts).map(({ address }) => address);
+    const addresses = random.shuffle(this.hosts).map(({ address }) => address);
     const endpoints = addresses.slice(0, random.between(1, addresses.length));
     const program = new SimProgram(name, this.stage, random, { endpoints, timeoutMs: 2000 });
     const state: Client = { program, generation: -1 };
@@ -248,46 +231,33 @@ class SuccessionRun {
   /** Runs a command for these hosts on a machine of its own. Its failure fails the run. */
   async #operate(
     machine: string,
-    hosts: readonly SimHost[],
+    hosts: readonly SimNode[],
     command: (options: InitOptions) => Promise<unknown>,
   ): Promise<void> {
-    const { scheduler, streams, promises } = this.stage;
-    const process = new SimProcess(scheduler, 1, () => undefined);
-    const stack = new SimStack(streams, machine, process);
     const members = hosts.map(({ settings, address }) => ({ id: settings.name, address }));
-    const caller = { dialer: new Dialer({ stack }), stack, hello: clientHello(machine, machine) };
-    const done: unknown[] = [];
-    process.after(0, () => {
-      command({ ...caller, endpoints: [], members, timeoutMs: 30_000 }).then(
-        (result) => done.push(result),
-        (error: unknown) => promises.failed(error),
-      );
-    });
-    await this.#until(`${machine} ends`, () => done.length > 0);
+    const options = { endpoints: [], members, timeoutMs: 30_000 };
+    await this.finished(this.launch(machine, (caller) => command({ ...caller, ...options })));
   }
 
-  async #until(what: string, isDone: () => boolean): Promise<void> {
-    const { stage } = this;
-    const endMs = stage.nowMs + WAIT_MAX_MS;
-    while (!isDone()) {
-      requireInvariant(stage.nowMs < endMs, "Liveness", () => `never happened: ${what}`);
-      await stage.runFor(CHECK_INTERVAL_MS);
-    }
+  /** No open connection of a member may lead to a member of another lineage. */
+  protected stepped({ host, serving }: SimNode, _before: RaftView, after: RaftView): void {
+    const { origin, configuration } = after;
+    if (serving === null || origin === null) return;
+    const { transport, listener } = serving.assembly;
+    const outbound = configuration.voters.map((id) => transport.answerOf(id));
+    const inbound = [...(listener?.connections ?? [])].map(({ remoteHello }) => remoteHello);
+    const other = [...outbound, ...inbound].find(
+      (hello) => (hello?.origin ?? origin.id) !== origin.id,
+    );
+    requireInvariant(
+      other === undefined,
+      "One History",
+      () => `${host} of lineage ${origin.id} is connected to a member of ${other?.origin}`,
+    );
   }
 }
 
 async function recover(target: RecoveryTarget, wallMs: number): Promise<unknown> {
   const { plan } = await planRecovery(target);
   return await applyRecovery({ ...target, planId: plan.id, lost: plan.lost, wallMs: () => wallMs });
-}
-
-/** No open connection of a member may lead to a member of another lineage. */
-function checkPeers(host: SimHost): void {
-  const { origins, own } = host.connectedOrigins();
-  const other = origins.find((origin) => own !== null && origin !== own);
-  requireInvariant(
-    other === undefined,
-    "One History",
-    () => `${host.settings.machine} of lineage ${own} is connected to a member of ${other}`,
-  );
 }

@@ -2,15 +2,14 @@ import { rmSync } from "node:fs";
 import type { Configuration, NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import { hasQuorum } from "@quorate/node/internal/raft/index";
+import { hasQuorum, allMembers } from "@quorate/node/internal/raft/index";
 import { ClusterChecker } from "@quorate/node/internal/sim/checkers/cluster-checker";
+import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
 import { LeaseTimes } from "../checkers/lease-times.ts";
 import { LockLedger } from "../checkers/lock-ledger.ts";
-import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
 import { PromiseLoop } from "./promise-loop.ts";
 import { CALM_NETWORK, SimNetwork } from "../network/sim-network.ts";
-import type { NodeParts } from "./sim-life.ts";
-import type { SnapshotSettings } from "./snapshot-settings.ts";
+import type { NodeParts, SnapshotSettings, SimWorld, NodeSettings } from "./node-settings.ts";
 import { SimNode } from "./sim-node.ts";
 import { SimStreams } from "../network/sim-streams.ts";
 import { SimScheduler } from "./sim-scheduler.ts";
@@ -18,9 +17,11 @@ import { CALM_DISK } from "../disk/sim-storage.ts";
 import { makeSimulationFolder } from "../disk/simulation-folder.ts";
 import { SqliteDirectory } from "../disk/sqlite-directory.ts";
 import type { Tear } from "../disk/sim-snapshot-store.ts";
-import type { SimWorld } from "./sim-world.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { Trace } from "./trace.ts";
+import { incarnationOf } from "../disk/sim-identity.ts";
+import { MemberData } from "../disk/sim-volume.ts";
+import { simAddress } from "../network/sim-fabric.ts";
 
 /** Maximum delay until the other nodes learn that a process has exited. */
 const PEER_DOWN_NOTICE_MAX_US = 30_000;
@@ -63,10 +64,10 @@ export class SimCluster implements SimWorld {
   readonly network: SimNetwork;
   readonly streams: SimStreams | null;
   readonly promises: PromiseLoop = new PromiseLoop();
+  readonly random: SeededRandom;
+  readonly parts: NodeParts;
   readonly #nodes: SimNode[] = [];
   readonly #plan: SimulationPlan;
-  readonly #random: SeededRandom;
-  readonly #parts: NodeParts;
   readonly #crashRandom: SeededRandom;
   readonly #clockRandom: SeededRandom;
   /** The folder of the real databases; null if the storage model is used. */
@@ -94,8 +95,8 @@ export class SimCluster implements SimWorld {
       this.leaseTimes.ended(lease, term);
       this.locks?.leaseEnded(lease.id);
     };
-    this.#random = random;
-    this.#parts = parts;
+    this.random = random;
+    this.parts = parts;
     this.#crashRandom = random.fork("crashes");
     this.#clockRandom = random.fork("clocks");
     // A storage supplied by a test uses no files.
@@ -113,7 +114,7 @@ export class SimCluster implements SimWorld {
   dispose(): void {
     if (this.#folder === null) return;
     try {
-      for (const node of this.#nodes) if (node.isRunning) node.crash(0, true);
+      for (const node of this.#nodes) if (node.isRunning) node.crash(true, 0);
     } finally {
       rmSync(this.#folder, { recursive: true, force: true });
     }
@@ -178,7 +179,7 @@ export class SimCluster implements SimWorld {
     const isTorn = this.#plan.faults.has("tornWrite");
     if (isTorn && survivors < node.disk.unsyncedBatches) this.coverage.add("tornWrites");
     const hasPower = this.#powerRandom.chance(0.5);
-    const lostBatches = node.crash(survivors, hasPower, (unsyncedBytes) =>
+    const lostBatches = node.crash(hasPower, survivors, (unsyncedBytes) =>
       isTorn ? this.#tear(unsyncedBytes) : null,
     );
     if (this.#plan.faults.has("damage") && this.#crashRandom.chance(0.3)) this.#damage(node);
@@ -296,29 +297,36 @@ export class SimCluster implements SimWorld {
 
   #add(nodeId: NodeId, configuration: Configuration): SimNode {
     const plan = this.#plan;
-    const node = new SimNode(this, {
-      config: { ...plan.raft, nodeId },
-      configuration,
+    const settings: NodeSettings = {
+      name: nodeId,
+      machine: nodeId,
+      initialCluster: allMembers(configuration).map((id) => ({ id, address: simAddress(id) })),
+      raft: plan.raft,
       snapshots: snapshotsOf(plan),
       sessionTtlMs: plan.sessionTtlMs,
       storeLimits: plan.store?.limits ?? null,
       servesEtcd: plan.store?.etcdNodeId === nodeId,
       tickIntervalMs: plan.tickIntervalMs,
       clockRate: this.#drawClockRate(),
-      random: this.#random.fork(`node ${nodeId}`),
       diskSpeed: () => (this.#isCalm ? CALM_DISK : plan.disk),
       turnMeanUs: () => (this.#isCalm ? 0 : plan.turnMeanUs),
-      onSyncStarted: (synced, durationUs) => this.#perhapsCrashDuringSync(synced, durationUs),
+      onSyncStarted: (durationUs) => this.#perhapsCrashDuringSync(node, durationUs),
       directory:
         this.#folder === null ? null : new SqliteDirectory(this.#folder, nodeId, configuration),
-      onStorageFailed: (failed) => {
-        this.#end(failed);
+      onStorageFailed: () => {
+        this.#end(node);
         this.scheduler.schedule(this.#crashRandom.exponential(RESTART_MEAN_US), () => {
-          this.start(failed);
+          this.start(node);
         });
       },
-      parts: this.#parts,
-    });
+    };
+    const member = {
+      nodeId,
+      incarnation: incarnationOf(nodeId),
+      configuration,
+      staysLearner: false,
+    };
+    const node = new SimNode(this, settings, new MemberData(member, this.checker));
     this.#nodes.push(node);
     return node;
   }

@@ -1,8 +1,14 @@
-import type { NodeId, RangeSelection, SessionOperation, WatchRequest } from "@quorate/wire";
+import type {
+  NodeId,
+  RangeSelection,
+  SessionOperation,
+  WatchRequest,
+  NodeStatus,
+  WaitingStatus,
+} from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { KvCommand } from "@quorate/node/internal/kv/commands/kv-command";
 import type { KvResult, StoreRefusal } from "@quorate/node/internal/kv/commands/kv-result";
-import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import type { SelectedPart } from "@quorate/node/internal/kv/mvcc/range-reader";
 import type {
   ChangeOptions,
@@ -17,74 +23,107 @@ import type {
   TransferOutcome,
 } from "@quorate/node/internal/driver/driver-outcomes";
 import { StorageError } from "@quorate/node/internal/storage/failures/storage-error";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+import { SuspendAwareClock } from "@quorate/node/internal/server/suspend-aware-clock";
 import { checkStamp } from "../checkers/cluster-time.ts";
 import { canRestore } from "../disk/forged-snapshot.ts";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { SimWatch } from "../clients/sim-watch.ts";
-import { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
-import { SimIdentity } from "../disk/sim-identity.ts";
-import type { LifeHost, LifeOptions } from "./sim-life.ts";
 import { SimLife } from "./sim-life.ts";
 import type { Tear } from "../disk/sim-snapshot-store.ts";
-import { SimSnapshotFiles } from "../disk/sim-snapshot-store.ts";
-import type { SimWorld } from "./sim-world.ts";
+import type { SimWorld, Boot, NodeSettings, ServingNode } from "./node-settings.ts";
 import { SimWrites } from "./sim-writes.ts";
-
-export interface SimNodeOptions extends LifeOptions {
-  readonly random: SeededRandom;
-  readonly onSyncStarted: (node: SimNode, durationUs: number) => void;
-  /** A write or a sync failed: the process ends. */
-  readonly onStorageFailed: (node: SimNode) => void;
-}
+import { incarnationOf } from "../disk/sim-identity.ts";
+import type { MemberData } from "../disk/sim-volume.ts";
+import { SimVolume } from "../disk/sim-volume.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import { AutoJoin } from "./auto-join.ts";
+import { SimProcess } from "./sim-process.ts";
 
 /** The reply to a client's read. */
 export type ReadAnswer =
   | { readonly kind: "value"; readonly value: Uint8Array | null; readonly appliedIndex: number }
   | { readonly kind: "failed"; readonly leaderId: NodeId | null };
 
-/** One server: a persistent disk, and successive processes with the real driver and core. */
+/** The machine of every kind of run: a volume, and successive processes of the real node. */
 export class SimNode {
-  readonly id: NodeId;
-  readonly disk: SimDisk;
+  settings: NodeSettings;
+  volume: SimVolume;
+  /** If true, it stops when a leader contradicts its committed entries. Otherwise the run fails. */
+  mayBeContradicted = false;
   readonly #world: SimWorld;
   readonly #writes = new WeakMap<SimLife, SimWrites>();
-  readonly #options: SimNodeOptions;
-  readonly #snapshotFiles: SimSnapshotFiles;
-  readonly #identity: SimIdentity;
+  #boot: Boot | null = null;
+  #autoJoin: AutoJoin | null = null;
+  /** Null while it is down, or waits without data. */
   #life: SimLife | null = null;
-  #lives = 0;
+  #starts = 0;
   #isLost = false;
   #isRotten = false;
 
-  /** The node is down until {@link SimNode.start}. */
-  constructor(world: SimWorld, options: SimNodeOptions) {
-    this.id = options.config.nodeId;
+  /** The node is down until {@link SimNode.start}. Without `data`, its volume is blank. */
+  constructor(world: SimWorld, settings: NodeSettings, data: MemberData | null = null) {
     this.#world = world;
-    this.#options = options;
-    this.#snapshotFiles = new SimSnapshotFiles();
-    this.#identity = new SimIdentity(this.id);
-    this.disk = new SimDisk(
-      options.configuration,
-      (before, disk) => {
-        this.#checkSnapshotFile();
-        world.checker.becameDurable(this.id, before, disk);
-      },
-      (index) => world.checker.ledger.chainHashAt(index),
-    );
-    world.checker.nodeAdded(this.id, this.disk);
+    this.settings = settings;
+    this.volume = new SimVolume(data, settings.autoJoin);
   }
 
-  /** What its directory stores besides the log. */
-  get identity(): SimIdentity {
-    return this.#identity;
+  get id(): NodeId {
+    return this.volume.member?.id ?? this.settings.name;
+  }
+
+  get host(): string {
+    return this.settings.machine;
+  }
+
+  get address(): string {
+    return this.settings.advertised ?? simAddress(this.host);
+  }
+
+  get data(): MemberData {
+    const { member } = this.volume;
+    requireInvariant(member !== null, "Liveness", () => `${this.host} has no data`);
+    return member;
+  }
+
+  get disk(): SimDisk {
+    return this.data.disk;
+  }
+
+  /** Null while it is down. */
+  get process(): SimProcess | null {
+    return this.#boot?.process ?? null;
+  }
+
+  /** Null unless it runs as a member, over streams. */
+  get serving(): ServingNode | null {
+    return this.#life?.fabric.serving ?? null;
   }
 
   get isRunning(): boolean {
-    return this.#life !== null;
+    return this.#boot !== null;
   }
 
   get isPaused(): boolean {
-    return this.#life?.process.isPaused ?? false;
+    return this.process?.isPaused ?? false;
+  }
+
+  get isLeader(): boolean {
+    return this.#life?.driver.live.role === "leader";
+  }
+
+  /** What this process has last logged about its join. */
+  get joinObstacle(): string {
+    return this.#autoJoin?.obstacle ?? "";
+  }
+
+  status(): NodeStatus | null {
+    return this.serving?.assembly.status() ?? null;
+  }
+
+  /** Null unless it runs without data. */
+  waiting(): WaitingStatus | null {
+    return this.volume.member === null ? (this.#autoJoin?.waiting?.status ?? null) : null;
   }
 
   /** Its data is gone or untrustworthy, so it never starts again under this name. */
@@ -111,9 +150,9 @@ export class SimNode {
   wipe(): void {
     assert(this.#life === null, `${this.id} is still running`);
     this.#world.trace.record("wipe", this.id, 0);
-    if (this.#options.parts.admitsWiped === true) {
-      this.disk.wipe(this.#options.configuration);
-      this.#snapshotFiles.keepOnly(0, 0);
+    if (this.#world.parts.admitsWiped === true) {
+      this.disk.wipe(this.data.plan.configuration);
+      this.data.snapshots.keepOnly(0, 0);
     } else {
       this.#lose();
     }
@@ -122,7 +161,7 @@ export class SimNode {
   /** Corrupts one byte of the stopped node's snapshot. Returns whether it has a snapshot. */
   rotSnapshot(offsetOf: (sizeBytes: number) => number): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
-    const isRotten = this.#snapshotFiles.rot(lastIncludedIndex, lastIncludedTerm, offsetOf);
+    const isRotten = this.data.snapshots.rot(lastIncludedIndex, lastIncludedTerm, offsetOf);
     this.#isRotten ||= isRotten;
     return isRotten;
   }
@@ -130,15 +169,15 @@ export class SimNode {
   /** Like `rotSnapshot`, but the checksums remain valid. */
   forgeSnapshot(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
-    const isForged = this.#snapshotFiles.forge(lastIncludedIndex, lastIncludedTerm);
+    const isForged = this.data.snapshots.forge(lastIncludedIndex, lastIncludedTerm);
     this.#isRotten ||= isForged;
     return isForged;
   }
 
   /** Corrupts one byte of the stopped node's real database. Returns whether it has one. */
   rotDatabase(random: SeededRandom): boolean {
-    const { directory } = this.#options;
-    if (directory === null || this.#lives === 0) return false;
+    const { directory } = this.settings;
+    if (directory === null || this.#starts === 0) return false;
     this.#world.trace.record("rot", this.id, 0);
     directory.rot(random);
     this.#isRotten = true;
@@ -157,72 +196,108 @@ export class SimNode {
     return { lastApplied: driver.lastApplied, stateHash: machine.stateHash() };
   }
 
-  /** Starts a process from the disk's contents. */
+  /** Starts a process: a member, or a waiting node that becomes one if the volume is blank. */
   start(): void {
-    if (this.#life !== null || this.#isLost) return;
-    const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
-    if (!this.#hasSoundSnapshot()) {
-      this.#world.trace.record("refused", this.id, "its snapshot is damaged");
+    if (this.isRunning || this.#isLost || this.volume.isReplaced) return;
+    const { trace, streams, promises } = this.#world;
+    if (this.volume.member !== null && !this.#hasSoundSnapshot()) {
+      trace.record("refused", this.host, "its snapshot is damaged");
       this.#lose();
       return;
     }
-    this.#lives++;
-    this.#world.trace.record("start", this.id, this.#lives);
-    this.#snapshotFiles.keepOnly(lastIncludedIndex, lastIncludedTerm);
-    this.#world.streams?.up(this.id);
-    const life = this.#createUnlessRefused();
-    if (life === null) return;
-    this.#life = life;
-    this.#isRotten = false;
-    life.driver.restore(() => {
-      this.#restored(lastIncludedIndex, life.machine);
-      life.isReady = true;
-      life.fabric.begin();
-    });
+    trace.record("start", this.host, ++this.#starts);
+    streams?.up(this.host);
+    const boot = this.#createBoot();
+    this.#boot = boot;
+    if (this.settings.autoJoin === undefined) {
+      this.#serve(boot);
+      return;
+    }
+    const autoJoin = new AutoJoin(this, boot);
+    this.#autoJoin = autoJoin;
+    const run = async (): Promise<void> => {
+      await autoJoin.wait();
+      if (boot.isAlive()) this.#serve(boot);
+    };
+    boot.process.after(0, () => void run().catch((error) => promises.failed(error)));
   }
 
   /**
    * Kills the process and drops the page cache. Returns the number of batches lost.
    *
-   * @param survivors How many unsynced batches had reached the disk.
    * @param hasPower With power, its connections close immediately. Otherwise they stay half open.
+   * @param survivors How many unsynced batches had reached the disk. Default: any number.
    * @param tear Decides what survives of a partly received snapshot.
    */
   crash(
-    survivors: number,
-    hasPower: boolean,
+    hasPower = true,
+    survivors?: number,
     tear?: (unsyncedBytes: number) => Tear | null,
   ): number {
-    if (this.#life === null) return 0;
-    const lost = this.disk.unsyncedBatches - survivors;
-    this.#world.trace.record("crash", this.id, lost, `loses ${lost} unsynced batches`);
-    this.#life.process.kill();
-    this.#life.storage.cut(survivors);
-    this.#world.network.attach(this.id, null);
-    this.#world.streams?.down(this.id, hasPower);
-    this.#world.checker.nodeCrashed(this.id);
-    this.#life = null;
-    const lostBatches = this.disk.crash(survivors);
-    this.#snapshotFiles.crash(tear);
+    const [boot, life] = [this.#boot, this.#life];
+    if (boot === null) return 0;
+    const unsynced = life?.data.disk.unsyncedBatches ?? 0;
+    const kept = survivors ?? boot.random.below(unsynced + 1);
+    const lost = unsynced - kept;
+    this.#world.trace.record("crash", this.host, lost, `loses ${lost} unsynced batches`);
+    boot.process.kill();
+    this.#autoJoin?.waiting?.stop();
+    life?.storage.cut(kept);
+    this.#world.network?.attach(this.id, null);
+    this.#world.streams?.down(this.host, hasPower);
+    [this.#boot, this.#autoJoin, this.#life] = [null, null, null];
+    if (life === null) return 0;
+    const { id, checker, disk, snapshots } = life.data;
+    checker.nodeCrashed(id);
+    const lostBatches = disk.crash(kept);
+    snapshots.crash(tear);
     return lostBatches;
+  }
+
+  /** Kills it and swaps its disk, by default for a blank one. Returns the previous disk. */
+  swapDisk(volume: SimVolume = new SimVolume(null, this.settings.autoJoin)): SimVolume {
+    this.crash();
+    this.#world.trace.record("swap disk", this.host, volume.member?.id ?? "blank");
+    const previous = this.volume;
+    this.volume = volume;
+    volume.isHidden = false;
+    return previous;
+  }
+
+  /** Mounts `volume` over its directory. A waiting node keeps running, and a member's host reboots. */
+  mount(volume: SimVolume): void {
+    if (this.waiting() === null) {
+      this.swapDisk(volume);
+      this.start();
+      return;
+    }
+    this.#world.trace.record("mount", this.host, volume.member?.id ?? "blank");
+    [this.volume.isHidden, volume.isHidden] = [true, false];
+    this.volume = volume;
+  }
+
+  /** No sync completes for this long. The node still replies, but persists nothing. */
+  stallDisk(durationMs: number): void {
+    this.#world.trace.record("disk stall", this.host, durationMs);
+    this.data.disk.trouble.stalledUntilUs = this.#world.scheduler.nowUs + durationMs * 1000;
   }
 
   /** `stopsClock`: the whole machine is suspended. */
   pause(stopsClock = false): void {
     this.#world.trace.record("pause", this.id, stopsClock ? 1 : 0);
     this.#life?.leases.paused();
-    this.#life?.process.pause(stopsClock);
+    this.process?.pause(stopsClock);
   }
 
   jumpClock(aheadMs: number): void {
     this.#world.trace.record("clock jump", this.id, aheadMs);
-    this.#life?.process.jumpClock(aheadMs);
+    this.process?.jumpClock(aheadMs);
   }
 
   resume(): void {
     this.#world.trace.record("resume", this.id, 0);
     this.#life?.leases.resumed();
-    this.#life?.process.resume();
+    this.process?.resume();
   }
 
   /** Notifies the node that it lost its connection to `peer`. */
@@ -263,7 +338,7 @@ export class SimNode {
       this.#writes.get(life) ??
       new SimWrites(life, (clusterTimeMs) => {
         checkStamp(this.id, clusterTimeMs, life.machine.clusterTimeMs);
-        this.#world.leaseTimes.stamped(clusterTimeMs, life.driver.view().currentTerm);
+        this.#world.leaseTimes?.stamped(clusterTimeMs, life.driver.view().currentTerm);
       });
     this.#writes.set(life, writes);
     return writes;
@@ -280,7 +355,7 @@ export class SimNode {
     life.changesAsked++;
     life.process.deliver(() => {
       life.changesAsked--;
-      this.#world.checker.changeAsked(this.id);
+      life.data.checker.changeAsked(this.id);
       life.driver.changeMembers(target, options, answer);
     });
   }
@@ -366,70 +441,51 @@ export class SimNode {
     return this.#life?.isReady === true ? this.#life : null;
   }
 
-  /** Null if its directory is damaged beyond what a start can repair. */
-  #createUnlessRefused(): SimLife | null {
-    try {
-      const random = this.#options.random.fork(`life ${this.#lives}`);
-      return new SimLife(this.#hostOfLives(), this.#options, random);
-    } catch (error) {
-      const isRefused = error instanceof StorageError;
-      if (!isRefused || this.#options.directory?.isRotten !== true) throw error;
-      this.#world.trace.record("refused", this.id, "its directory is damaged");
-      this.#world.streams?.down(this.id, true);
-      this.#lose();
-      return null;
-    }
+  #createBoot(): Boot {
+    const [world, settings] = [this.#world, this.settings];
+    const { serial = this.host, clockRate, turnMeanUs } = settings;
+    const random = world.random.fork(`node ${serial}`).fork(`life ${this.#starts}`);
+    const turns = random.fork("turns");
+    const turnUs = (): number => turns.exponential(turnMeanUs());
+    const process = new SimProcess(world.scheduler, clockRate, () => this.#life?.turned(), turnUs);
+    const clock =
+      world.parts.createClock?.(process) ??
+      new SuspendAwareClock(process, () => process.uptimeMs());
+    const bootId = `${incarnationOf(serial)}-${this.#starts}`;
+    const isAlive = (): boolean => this.process === process;
+    return { world, settings, bootId, process, clock, random, isAlive, exit: () => this.crash() };
   }
 
-  #hostOfLives(): LifeHost {
-    const { id, disk } = this;
-    return {
-      id,
-      world: this.#world,
-      disk,
-      snapshotFiles: this.#snapshotFiles,
-      identity: this.#identity,
-      isAlive: (process) => this.#life?.process === process,
-      syncStarted: (durationUs) => this.#options.onSyncStarted(this, durationUs),
-      storageFailed: (reason) => {
-        this.#world.trace.record("disk failed", id, reason);
-        this.#options.onStorageFailed(this);
-      },
-      restored: (index, machine) => this.#restored(index, machine),
-    };
+  /** Runs the member, unless its directory is damaged beyond what a start can repair. */
+  #serve(boot: Boot): void {
+    try {
+      this.#life = new SimLife(boot, this.data, this.#autoJoin?.partsOf(this.data));
+    } catch (error) {
+      this.#boot = null;
+      const isRefused = error instanceof StorageError;
+      if (!isRefused || this.settings.directory?.isRotten !== true) throw error;
+      this.#world.trace.record("refused", this.host, "its directory is damaged");
+      this.#world.streams?.down(this.host, true);
+      this.#lose();
+      return;
+    }
+    this.#isRotten = false;
+    this.#life.begin();
   }
 
   #lose(): void {
     this.#isLost = true;
-    this.#world.checker.diskLost(this.id);
+    this.data.checker.diskLost(this.id);
   }
 
   /** A start refuses a directory with a corrupt snapshot. */
   #hasSoundSnapshot(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     if (lastIncludedIndex === 0) return true;
-    const forged = this.#snapshotFiles.forgedAt(lastIncludedIndex, lastIncludedTerm);
-    if (forged === null) return this.#snapshotFiles.isSoundAt(lastIncludedIndex, lastIncludedTerm);
+    const forged = this.data.snapshots.forgedAt(lastIncludedIndex, lastIncludedTerm);
+    if (forged === null) return this.data.snapshots.isSoundAt(lastIncludedIndex, lastIncludedTerm);
     const isSound = canRestore(forged);
     if (!isSound) this.#world.coverage.add("forgedSnapshotsRefused");
     return isSound;
-  }
-
-  #restored(index: number, machine: KvStateMachine): void {
-    if (index === 0) return;
-    const { checker } = this.#world;
-    checker.restored(this.id, index, machine.stateHash());
-    checker.history.store.seen(this.id, index, machine, true);
-  }
-
-  /** The log may depend on a snapshot only once the whole file is durable. */
-  #checkSnapshotFile(): void {
-    const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
-    requireInvariant(
-      lastIncludedIndex === 0 ||
-        this.#snapshotFiles.wholeAt(lastIncludedIndex, lastIncludedTerm) !== null,
-      "Snapshot Durable",
-      () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that is incomplete`,
-    );
   }
 }

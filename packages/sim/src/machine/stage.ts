@@ -1,23 +1,33 @@
 import type { SeededRandom } from "@quorate/wire/random";
+import type { Configuration } from "@quorate/wire";
 import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import { ClusterChecker } from "@quorate/node/internal/sim/checkers/cluster-checker";
 import { PromiseLoop } from "./promise-loop.ts";
 import { SimScheduler } from "./sim-scheduler.ts";
 import { Trace } from "./trace.ts";
 import { SimStreams } from "../network/sim-streams.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
+import type { NodeParts, SimWorld } from "./node-settings.ts";
+import { NODE_DEFAULTS } from "./node-settings.ts";
 
 const CHECK_INTERVAL_MS = 20;
 
 /** Simulated time and a network, shared by several clusters and the programs that use them. */
-export class Stage {
+export class Stage implements SimWorld {
   readonly scheduler: SimScheduler = new SimScheduler();
   readonly coverage: Coverage = new Coverage();
   readonly promises: PromiseLoop = new PromiseLoop();
   readonly trace: Trace;
   readonly streams: SimStreams;
   readonly random: SeededRandom;
+  readonly parts: NodeParts;
 
-  constructor(random: SeededRandom, onEvent: ((line: string) => void) | null = null) {
+  constructor(
+    random: SeededRandom,
+    onEvent: ((line: string) => void) | null = null,
+    parts: NodeParts = {},
+  ) {
+    this.parts = parts;
     this.random = random;
     this.trace = new Trace(this.scheduler, onEvent);
     this.streams = new SimStreams(this.scheduler, random.fork("streams"), this, CALM_STREAMS);
@@ -25,6 +35,12 @@ export class Stage {
 
   get nowMs(): number {
     return this.scheduler.nowUs / 1000;
+  }
+
+  /** The Raft checkers for a new lineage. Each workload checks the store's contents itself. */
+  newChecker(bootstrap: Configuration, startIndex = 0): ClusterChecker {
+    const options = { startIndex, checksStore: false };
+    return new ClusterChecker(this.coverage, bootstrap, NODE_DEFAULTS.raft, options);
   }
 
   after(delayMs: number, fn: () => void): void {
@@ -61,5 +77,41 @@ export class Stage {
       this.trace.record("join", host, 0);
       for (const [from, to] of ways) this.streams.unblock(from, to);
     };
+  }
+}
+
+/** A fault, and the mean interval at which it strikes. */
+type RepeatedFault = readonly [meanMs: number, strike: () => void];
+
+/** The part of a run in which faults strike. What it has scheduled ends with it. */
+export class FaultPhase {
+  isOn = true;
+  readonly #stage: Stage;
+  readonly #random: SeededRandom;
+
+  constructor(stage: Stage, random: SeededRandom) {
+    this.#stage = stage;
+    this.#random = random;
+  }
+
+  after(delayMs: number, strike: () => void): void {
+    this.#stage.after(delayMs, () => {
+      if (this.isOn) strike();
+    });
+  }
+
+  repeat(...faults: readonly RepeatedFault[]): void {
+    for (const [meanMs, strike] of faults) {
+      this.after(this.#random.exponential(meanMs), () => {
+        strike();
+        this.repeat([meanMs, strike]);
+      });
+    }
+  }
+
+  /** Also heals the network. */
+  end(): void {
+    this.isOn = false;
+    this.#stage.streams.calm();
   }
 }

@@ -1,24 +1,20 @@
-import type { Configuration, NodeId } from "@quorate/wire";
+import type { NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
-import type { SeededRandom } from "@quorate/wire/random";
-import type { MemoryBudget } from "@quorate/node/internal/budget/memory-budget";
+import { MemoryBudget } from "@quorate/node/internal/budget/memory-budget";
 import { withDefaults } from "@quorate/node/internal/config/settings";
 import { Proposer } from "@quorate/node/internal/service/writes/proposer";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import { NEWEST_LEVEL } from "@quorate/node/internal/kv/primitives/features";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
-import type { StoreLimits } from "@quorate/node/internal/kv/state/store-limits";
 import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import { ClusterClock, newestStampMs } from "@quorate/node/internal/service/writes/cluster-clock";
 import { Housekeeper } from "@quorate/node/internal/maintenance/housekeeper";
 import { WatchHub } from "@quorate/node/internal/service/watch/watch-hub";
-import type { Clock } from "@quorate/node/internal/ports/clock";
 import type { Random } from "@quorate/node/internal/ports/random";
 import type { RaftConfig } from "@quorate/node/internal/raft/index";
 import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
 import { PORT_LIMITS } from "@quorate/node/internal/server/assembly-options";
 import { NodeAssembly } from "@quorate/node/internal/server/node-assembly";
-import { allMembers } from "@quorate/node/internal/raft/index";
 import type { Log } from "@quorate/node/internal/reports/log";
 import { Observers } from "@quorate/node/internal/reports/observers";
 import { OriginKeeper } from "@quorate/node/internal/membership/origin-keeper";
@@ -26,16 +22,17 @@ import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
 import { RaftDriver } from "@quorate/node/internal/driver/raft-driver";
 import { PEER_LINK_DEFAULTS } from "@quorate/node/internal/transport/tcp-transport";
 import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import { assert } from "@quorate/node/internal/raft/index";
+import { budgetWithin } from "@quorate/node/internal/config/memory-quota";
+import type { WaitingOptions } from "@quorate/node/internal/founding/founding-assembly";
+import type { NodeAssemblyOptions } from "@quorate/node/internal/server/assembly-options";
 import { SimDirectory } from "../disk/sim-directory.ts";
 import type { SimDirectoryOptions } from "../disk/sim-directory.ts";
-import type { SimNetwork } from "./sim-network.ts";
-import type { SnapshotSettings } from "../machine/snapshot-settings.ts";
-import type { SimProcess } from "../machine/sim-process.ts";
 import { incarnationOf } from "../disk/sim-identity.ts";
-import { type Issuer, simCertificate, simTls } from "./sim-tls.ts";
+import { simCertificate, simTls } from "./sim-tls.ts";
 import { SimStack } from "./sim-stack.ts";
-import type { SimStreams } from "./sim-streams.ts";
 import { SimTransport } from "./sim-transport.ts";
+import type { Boot, ServingNode } from "../machine/node-settings.ts";
 
 /** The port on which every simulated node listens. */
 export const SIM_PORT = 7001;
@@ -44,24 +41,11 @@ export const SIM_CONNECTIONS_MAX = 40;
 export const SIM_CLUSTER_ID = "simulated";
 
 /** The components of a node's process that do not depend on the fabric. */
-export interface NodeIngredients {
+export interface NodeIngredients extends Boot {
   readonly config: RaftConfig;
-  readonly tickIntervalMs: number;
-  readonly snapshots: SnapshotSettings;
-  /** TTL of the sessions that the node opens on behalf of clients. */
-  readonly sessionTtlMs: number;
-  /** Null: the store keeps to the features of 0.1, if the fabric allows that. */
-  readonly storeLimits: StoreLimits | null;
-  /** Whether the node claims to serve etcd's API, which changes how the store numbers and retains. */
-  readonly servesEtcd?: boolean | undefined;
-  /** Default: that of a node without a memory limit. */
-  readonly budget?: MemoryBudget;
-  readonly process: SimProcess;
-  readonly clock: Clock;
-  readonly random: SeededRandom;
   readonly machine: KvStateMachine;
   readonly directory: Omit<SimDirectoryOptions, "addresses">;
-  readonly observer: DriverObserver<KvResult>;
+  readonly observers: readonly DriverObserver<KvResult>[];
   readonly createCore: CreateCore;
 }
 
@@ -72,6 +56,8 @@ export interface NodeFabric {
   readonly clusterClock: ClusterClock;
   /** For watchers without a connection. Null if watches are available only through the port. */
   readonly watches: WatchHub | null;
+  /** Null if the node has no port. */
+  readonly serving: ServingNode | null;
   /** Starts listening and participating, once the state is restored. */
   begin(): void;
   /** Reports a lost connection to `peer`, for a fabric that cannot detect this itself. */
@@ -98,11 +84,12 @@ function originKeeper(
 }
 
 /** Whole messages over a network that drops, duplicates and reorders them: harsher than TCP. */
-export function messageFabric(ingredients: NodeIngredients, network: SimNetwork): NodeFabric {
-  const { config, process, random, snapshots, directory } = ingredients;
-  const transport = new SimTransport(config.nodeId, network, process);
+export function messageFabric(ingredients: NodeIngredients): NodeFabric {
+  const { config, process, random, directory, machine, clock, world } = ingredients;
+  const { snapshots, storeLimits, tickIntervalMs, servesEtcd } = ingredients.settings;
+  assert(world.network !== undefined, "the run has no network");
+  const transport = new SimTransport(config.nodeId, world.network, process);
   const keeper = originKeeper(() => driver, config.nodeId, random.fork("origin"));
-  const { machine, clock, storeLimits } = ingredients;
   const clusterClock = new ClusterClock(
     () => clock.nowMs(),
     machine,
@@ -111,10 +98,10 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
   const watches = new WatchHub(machine, clock);
   const driver: RaftDriver<KvResult> = new RaftDriver<KvResult>({
     config,
-    tickIntervalMs: ingredients.tickIntervalMs,
+    tickIntervalMs,
     storage: directory.storage,
     transport,
-    clock: ingredients.clock,
+    clock,
     random: random.fork("core"),
     stateMachine: ingredients.machine,
     snapshots: directory.snapshots,
@@ -138,7 +125,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
           watches.applied();
         },
       },
-      ingredients.observer,
+      ...ingredients.observers,
     ]),
   });
   const housekeeper =
@@ -155,29 +142,18 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
           roster: {
             supportedLevel: () => NEWEST_LEVEL,
             // This fabric has no hellos, so each leader records only what it does itself.
-            anyServesEtcd: () => ingredients.servesEtcd === true,
+            anyServesEtcd: () => servesEtcd === true,
           },
         });
   return {
     driver,
     clusterClock,
     watches,
+    serving: null,
     begin: () => driver.start(),
     peerDown: (peer, refused) => transport.peerDown(peer, refused),
   };
 }
-
-/** The cluster that a node belongs to, and where its members run. */
-export interface NodePlace {
-  readonly clusterId: string;
-  readonly hostOf: (id: NodeId) => string;
-  /** Default: derived from the incarnation and the boot number, which a restored copy repeats. */
-  readonly bootId?: string;
-  /** Default: the cluster has no certificates. */
-  readonly issuer?: Issuer | undefined;
-}
-
-const ONLY_CLUSTER: NodePlace = { clusterId: SIM_CLUSTER_ID, hostOf: (id) => id };
 
 /** A socket that is closed for lack of room is told nothing, so only the node's log shows why. */
 function coverageLog(coverage: Coverage): Log {
@@ -188,68 +164,97 @@ function coverageLog(coverage: Coverage): Log {
   return { debug: () => undefined, info: () => undefined, warn };
 }
 
+/** What a process knows of its machine, with or without data. */
+export function surroundingsOf({
+  world,
+  settings,
+  bootId,
+  process,
+  clock,
+}: Boot): Pick<WaitingOptions, "identity" | "stack" | "clock"> {
+  const { machine, raft, tickIntervalMs } = settings;
+  assert(world.streams !== null, "the run has no streams");
+  const identity = {
+    clusterId: settings.clusterId ?? SIM_CLUSTER_ID,
+    bootId,
+    softwareVersion: "simulated",
+    pid: 1,
+    address: settings.advertised ?? simAddress(machine),
+    dataDirectory: `/${machine}`,
+    electionTimeoutMs: raft.electionTicks * tickIntervalMs,
+    heartbeatIntervalMs: raft.heartbeatTicks * tickIntervalMs,
+  };
+  return { identity, clock, stack: new SimStack(world.streams, machine, process, clock) };
+}
+
+/** What `auto-join` adds to a member. */
+export interface JoiningParts {
+  readonly options: Partial<NodeAssemblyOptions>;
+  readonly onBegun: (assembly: NodeAssembly) => void;
+}
+
 /** The daemon's real components, including its connections, over byte streams. */
-export function streamFabric(
-  ingredients: NodeIngredients,
-  streams: SimStreams,
-  bootstrap: Configuration,
-  { clusterId, hostOf, bootId, issuer }: NodePlace = ONLY_CLUSTER,
-): NodeFabric & { readonly assembly: NodeAssembly } {
-  const { config, process, clock, snapshots, directory } = ingredients;
+export function streamFabric(ingredients: NodeIngredients, joining?: JoiningParts): NodeFabric {
+  const { world, settings, config, process, clock, directory } = ingredients;
+  const { machine, snapshots, issuer, autoReplaceMs } = settings;
   const { nodeId } = config;
-  const { identity } = directory;
-  const addresses = new Map(allMembers(bootstrap).map((id) => [id, simAddress(hostOf(id))]));
+  const { incarnation, bootNumber } = directory.identity;
+  const { identity, stack } = surroundingsOf(ingredients);
+  const addresses = new Map(settings.initialCluster.map(({ id, address }) => [id, address]));
+  if (joining !== undefined) addresses.set(settings.name, identity.address);
   if (issuer !== undefined) {
-    streams.certify(
-      hostOf(nodeId),
-      simCertificate({ kind: "node", clusterId, name: nodeId, serial: "1" }),
-    );
+    const holder = {
+      kind: "node",
+      clusterId: identity.clusterId,
+      name: nodeId,
+      serial: "1",
+    } as const;
+    world.streams?.certify(machine, simCertificate(holder));
   }
+  const storeLimits = settings.storeLimits ?? STORE_LIMITS;
+  const totalBytes = settings.budgetBytes ?? budgetWithin(Infinity, storeLimits.maxBytes);
+  const budget = new MemoryBudget({ totalBytes, clock });
   const assembly = new NodeAssembly({
-    identity: {
-      clusterId,
-      nodeId,
-      incarnation: identity.incarnation,
-      bootId: bootId ?? `${identity.incarnation}-${identity.bootNumber}`,
-      softwareVersion: "simulated",
-      pid: identity.bootNumber,
-      address: simAddress(hostOf(nodeId)),
-      dataDirectory: `/${nodeId}`,
-      electionTimeoutMs: config.electionTicks * ingredients.tickIntervalMs,
-      heartbeatIntervalMs: config.heartbeatTicks * ingredients.tickIntervalMs,
-    },
+    identity: { ...identity, nodeId, incarnation, pid: bootNumber },
     directory: new SimDirectory({ ...directory, addresses }),
     store: ingredients.machine,
     raft: config,
     config: withDefaults({
-      tickIntervalMs: ingredients.tickIntervalMs,
+      tickIntervalMs: settings.tickIntervalMs,
       snapshotLogBytes: snapshots.logBytes,
       snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
-      storeLimits: ingredients.storeLimits ?? STORE_LIMITS,
+      storeLimits,
+      autoJoin: joining !== undefined,
+      ...(autoReplaceMs === undefined ? {} : { autoReplaceMs }),
+      holdUpgrades: settings.holdUpgrades ?? false,
     }),
     snapshotChunkMaxBytes: snapshots.pieceMaxBytes,
-    sessionTtlMs: ingredients.sessionTtlMs,
-    etcdUrl: ingredients.servesEtcd === true ? `http://${hostOf(nodeId)}:2379` : undefined,
-    ...(ingredients.budget === undefined ? {} : { budget: ingredients.budget }),
+    sessionTtlMs: settings.sessionTtlMs,
+    etcdUrl: settings.servesEtcd === true ? `http://${machine}:2379` : undefined,
+    budget,
     port: { ...PORT_LIMITS, connectionsMax: SIM_CONNECTIONS_MAX },
     tls: issuer === undefined ? null : simTls(issuer),
     links: PEER_LINK_DEFAULTS,
     clock,
     random: ingredients.random.fork("core"),
-    stack: new SimStack(streams, hostOf(nodeId), process, clock),
-    log: coverageLog(streams.coverage),
+    stack,
+    log: coverageLog(world.coverage),
     wallMs: () => Math.round(clock.nowMs()),
     residentBytes: () => 0,
-    observers: [ingredients.observer],
+    observers: ingredients.observers,
     createCore: ingredients.createCore,
+    ...joining?.options,
   });
   return {
-    assembly,
+    serving: { id: nodeId, process, assembly, budget },
     driver: assembly.driver,
     clusterClock: assembly.clusterClock,
     watches: null,
     begin: () => {
-      void assembly.listen(hostOf(nodeId), SIM_PORT).then(() => assembly.begin());
+      void assembly.listen(machine, SIM_PORT).then(() => {
+        assembly.begin();
+        joining?.onBegun(assembly);
+      });
     },
     // Its connections detect this themselves.
     peerDown: () => undefined,

@@ -1,9 +1,9 @@
 import type { Identity, Principal } from "@quorate/wire";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
 import type { Stage } from "../machine/stage.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { SimProgram } from "../clients/sim-program.ts";
 import type { Issuer } from "../network/sim-tls.ts";
 import { simCertificate } from "../network/sim-tls.ts";
@@ -31,7 +31,7 @@ export async function runPermissions(stage: Stage, plan: SimulationPlan): Promis
     name: CLUSTER_ID,
     hosts: ["n1", "n2", "n3"],
     issuer,
-    observerOf: (node, machine) => checker.observerOf(node, machine),
+    onApplied: (...applied) => checker.applied(...applied),
   });
   cluster.onChange = (event) => checker.changed(event);
   cluster.start();

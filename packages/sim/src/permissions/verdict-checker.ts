@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import type { LeaseId, LogEntry, LogIndex, Operation, Principal, WatchEvent } from "@quorate/wire";
-import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
 import { decodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import type { ClientCommand, CommandEnvelope } from "@quorate/node/internal/kv/commands/kv-command";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
@@ -23,7 +22,7 @@ export class VerdictChecker {
   /** The values that were written. */
   readonly written: Set<string> = new Set();
   readonly #coverage: Coverage;
-  readonly #hashes = new Map<LogIndex, string>();
+  #lastIndex: LogIndex = 0;
   readonly #sessionOwners = new Map<number, string | null>();
   readonly #seenSerials = new Set<string>();
   readonly #leaseOwners = new Map<LeaseId, string | null>();
@@ -41,31 +40,10 @@ export class VerdictChecker {
     this.#events.push(event);
   }
 
-  /** For one process of a node. */
-  observerOf(node: string, machine: KvStateMachine): DriverObserver<KvResult> {
-    const agrees = (index: LogIndex): void =>
-      requireInvariant(
-        this.#hashes.get(index) === machine.stateHash(),
-        "Determinism",
-        () => `the state of ${node} after entry ${index} differs from another member's`,
-      );
-    return {
-      onStep: () => undefined,
-      onApplied: (entry, result) => {
-        if (!this.#hashes.has(entry.index)) {
-          this.#hashes.set(entry.index, machine.stateHash());
-          if (result !== null) this.#applied(entry, result, machine);
-        }
-        agrees(entry.index);
-      },
-      onSnapshotInstalled: ({ lastIncludedIndex }) => {
-        this.#coverage.add("snapshotsInstalled");
-        agrees(lastIncludedIndex);
-      },
-    };
-  }
-
-  #applied({ index, data }: LogEntry, result: KvResult, machine: KvStateMachine): void {
+  /** Checks each entry when the first node applies it. */
+  applied({ index, data }: LogEntry, result: KvResult | null, machine: KvStateMachine): void {
+    if (index <= this.#lastIndex || result === null) return;
+    this.#lastIndex = index;
     const command = decodeCommand(data);
     switch (command.kind) {
       case "changes":

@@ -1,12 +1,13 @@
-import { RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import { cancelRecovery } from "@quorate/wire/recovery";
 import { majorityOf } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled } from "../clients/sim-program.ts";
-import type { SimHost } from "../founding/sim-host.ts";
+import type { SimNode } from "../machine/sim-node.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { RecoverySite } from "./recovery-site.ts";
+import { alone } from "../campaign/guarded-run.ts";
+import type { NodeParts } from "../machine/node-settings.ts";
+import { FaultPhase } from "../machine/stage.ts";
 
 const FAULTS_MS = 20_000;
 
@@ -34,12 +35,12 @@ export interface RecoveryReport {
 export async function simulateRecovery(
   seed: number,
   onEvent: ((line: string) => void) | null = null,
+  parts: NodeParts = {},
 ): Promise<RecoveryReport> {
-  const site = new RecoverySite(seed, [3, 5, 5, 7][seed % 4] ?? 3, onEvent);
+  const site = new RecoverySite(seed, [3, 5, 5, 7][seed % 4] ?? 3, onEvent, parts);
   const { stage, checks } = site;
   const random = stage.random.fork("faults");
-  stage.promises.start();
-  try {
+  return await alone(stage.promises, async () => {
     await site.found();
     const latencyMeanUs = random.pick([150, 3000, 15_000]);
     stage.streams.faults = { ...CALM_STREAMS, latencyMeanUs };
@@ -52,7 +53,8 @@ export async function simulateRecovery(
     faults.stop();
     site.isWriting = false;
     const leader = await finishRecovery(site);
-    const keys = await checkServed(site, leader);
+    const keys = [...checks.keysOf(originOf(leader))];
+    await site.requireKeys(site.program([leader]), keys);
     const isOldLineage = !checks.isRecovered(originOf(leader));
     await replaceOthers(site, leader);
     const { keptTails, unequalLogs } = checks;
@@ -61,18 +63,15 @@ export async function simulateRecovery(
       keptTails,
       unequalLogs,
       ...faults.counts,
-      keys,
+      keys: keys.length,
       isOldLineage,
     };
-  } finally {
-    await stage.promises.stop();
-  }
+  });
 }
 
 /** Leaves a minority whose logs differ: some lag, and a deposed leader has a tail of its own. */
-async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<SimHost[]> {
+async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<SimNode[]> {
   const { stage, hosts } = site;
-  const machines = hosts.map(({ settings }) => settings.machine);
   const spare = [...hosts];
   const count = hosts.length - majorityOf(hosts.length);
   const survivors = Array.from({ length: count }, () =>
@@ -80,9 +79,8 @@ async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<S
   ).flat();
   await stage.runFor(random.between(300, 1500));
   const heals: (() => void)[] = [];
-  for (const { settings } of survivors.filter(() => random.chance(0.4))) {
-    const others = machines.filter((other) => other !== settings.machine);
-    heals.push(stage.cut(settings.machine, others));
+  for (const host of survivors.filter(() => random.chance(0.4))) {
+    heals.push(site.cut(host));
     await stage.runFor(random.pick([20, 300, 2000]));
   }
   // Every survey waits for a machine without power, which leaves less time for other faults.
@@ -97,54 +95,41 @@ async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<S
 class RecoveryFaults {
   readonly counts = { aimedCrashes: 0, killedCommands: 0, cancelled: 0 };
   readonly #site: RecoverySite;
-  readonly #survivors: readonly SimHost[];
+  readonly #survivors: readonly SimNode[];
   readonly #random: SeededRandom;
   readonly #kills: (() => void)[] = [];
-  #isOn = true;
+  readonly #phase: FaultPhase;
 
   constructor(
     site: RecoverySite,
-    survivors: readonly SimHost[],
+    survivors: readonly SimNode[],
     random: SeededRandom,
     lostReturn: boolean,
   ) {
     this.#site = site;
     this.#survivors = survivors;
     this.#random = random;
+    this.#phase = new FaultPhase(site.stage, this.#random);
     const aimChance = random.pick([0.2, 0.4, 0.6]);
     let stepsUntilReturn = lostReturn ? random.between(1, 4 * survivors.length) : Infinity;
     site.onWritten = (host) => {
       stepsUntilReturn -= 1;
-      if (stepsUntilReturn === 0 && this.#isOn) site.stage.after(0, () => this.#startAll());
-      if (!this.#isOn || !random.chance(aimChance)) return;
+      if (stepsUntilReturn === 0) this.#phase.after(0, () => site.startAll());
+      if (!this.#phase.isOn || !random.chance(aimChance)) return;
       this.counts.aimedCrashes += 1;
       const target = random.chance(0.7) ? host : random.pick(survivors);
-      site.stage.after(random.pick([0, 0, random.below(30)]), () => this.#crash(target));
+      this.#phase.after(random.pick([0, 0, random.below(30)]), () => this.#crash(target));
     };
-    this.#every(random.pick([500, 1500]), () => this.#operate());
+    this.#phase.repeat([random.pick([500, 1500]), () => this.#operate()]);
   }
 
   stop(): void {
-    this.#isOn = false;
     for (const kill of this.#kills) kill();
-    this.#site.stage.streams.calm();
+    this.#phase.end();
     for (const host of this.#survivors) host.start();
   }
 
-  #startAll(): void {
-    for (const host of this.#site.hosts) host.start();
-  }
-
-  #every(meanMs: number, act: () => void): void {
-    this.#site.stage.after(this.#random.exponential(meanMs), () => {
-      if (!this.#isOn) return;
-      act();
-      this.#every(meanMs, act);
-    });
-  }
-
-  #crash(host: SimHost): void {
-    if (!this.#isOn) return;
+  #crash(host: SimNode): void {
     host.crash(this.#random.chance(0.7));
     const downMs = this.#random.pick([1, 200, 4000]) * this.#random.unit();
     this.#site.stage.after(downMs, () => host.start());
@@ -165,7 +150,7 @@ class RecoveryFaults {
       if (random.chance(0.7)) site.stage.after(delayMs, disturb);
     });
     const disturb = (): void => {
-      if (!this.#isOn || command.outcome !== null) return;
+      if (!this.#phase.isOn || command.outcome !== null) return;
       if (random.chance(0.6)) {
         this.counts.killedCommands += 1;
         command.kill();
@@ -180,43 +165,22 @@ class RecoveryFaults {
 }
 
 /** With every survivor up, an operator who follows the advice must end up with a leader. */
-async function finishRecovery(site: RecoverySite): Promise<SimHost> {
+async function finishRecovery(site: RecoverySite): Promise<SimNode> {
   await site.stage.runFor(3000);
   const outcome = site.leaders().length > 0 ? "ok" : await site.finished(site.recover());
-  if (outcome !== "ok" && outcome?.code === "sealedQuorum") {
+  if (outcome !== "ok" && outcome.code === "sealedQuorum") {
     await site.finished(site.command(cancelRecovery));
   } else if (outcome !== "ok") {
-    requireInvariant(outcome?.code === "quorum", "Liveness", () =>
-      [`recover fails: ${outcome?.message}`, ...(outcome?.why ?? [])].join("\n"),
+    requireInvariant(outcome.code === "quorum", "Liveness", () =>
+      [`recover fails: ${outcome.message}`, ...outcome.why].join("\n"),
     );
   }
   await site.until("a node leads", () => site.leaders().length > 0);
   return site.leaders().reduce((a) => a).host;
 }
 
-/** Checks that clients can read the keys that the lineage must have, and returns their number. */
-async function checkServed(site: RecoverySite, leader: SimHost): Promise<number> {
-  const keys = [...site.checks.keysOf(originOf(leader))];
-  const program = site.program([leader]);
-  const missing: string[][] = [];
-  program.run(async () => {
-    while (missing.length === 0) {
-      const found = await settled(Promise.all(keys.map((key) => program.client.get(key))));
-      if (found instanceof RequestError) await program.sleep(200);
-      else missing.push(keys.filter((_key, at) => (found[at]?.found ?? null) === null));
-    }
-  });
-  await site.until("a client reads", () => missing.length > 0);
-  requireInvariant(
-    missing.flat().length === 0,
-    "Acknowledged Writes Survive",
-    () => `not served: ${missing.join(" ")}`,
-  );
-  return keys.length;
-}
-
 /** Every host outside the leader's lineage gets a blank disk, and must join by itself. */
-async function replaceOthers(site: RecoverySite, leader: SimHost): Promise<void> {
+async function replaceOthers(site: RecoverySite, leader: SimNode): Promise<void> {
   const others = site.hosts.filter((host) => originOf(host) !== originOf(leader));
   for (const host of others) host.swapDisk();
   for (const host of others) host.start();
@@ -229,6 +193,6 @@ async function replaceOthers(site: RecoverySite, leader: SimHost): Promise<void>
   );
 }
 
-function originOf({ volume }: SimHost): string {
+function originOf({ volume }: SimNode): string {
   return volume.member?.plan.configuration.origin?.id ?? "";
 }

@@ -60,18 +60,21 @@ interface ObservedLife {
   steps: StepMonitor | null;
 }
 
+export interface LineageOptions {
+  /** The entry that the log of a restored lineage begins after. Default: 0. */
+  readonly startIndex?: LogIndex;
+  /** False leaves `history` empty, for commands that its model does not know. Default: true. */
+  readonly checksStore?: boolean;
+}
+
 /**
- * Observes every node's memory and disk, and every message, and checks all invariants after every
- * event. The cost of a check is proportional to what changed.
+ * Observes the memory, disk and messages of every node of one lineage, and checks all invariants
+ * after every event. The cost of a check is proportional to what changed.
  */
 export class ClusterChecker {
   readonly history: History = new History(() => this.#coverage.add("clientRetries"));
-  readonly ledger: CommittedLedger = new CommittedLedger((entry) => {
-    const batch = this.history.entryCommitted(entry);
-    if (batch.length > 1) this.#coverage.add("entriesOfSeveralChanges");
-    if (batch.some(({ kind }) => kind === "txn")) this.#coverage.add("entriesWithTransactions");
-    if (entry.kind === "configuration") this.#configurationCommitted(entry);
-  });
+  readonly ledger: CommittedLedger;
+  readonly checksStore: boolean;
   readonly #elections = new ElectionLedger();
   readonly #votes = new VoteLedger();
   readonly #logs = new LogMatching();
@@ -94,10 +97,47 @@ export class ClusterChecker {
   /** Uncommitted configurations that any server ever had. One may be in flight but in no log. */
   #begunConfigurations: readonly PlacedConfiguration[] = [];
 
-  constructor(coverage: Coverage, bootstrap: Configuration, bounds: Bounds | null = null) {
+  constructor(
+    coverage: Coverage,
+    bootstrap: Configuration,
+    bounds: Bounds | null = null,
+    { startIndex = 0, checksStore = true }: LineageOptions = {},
+  ) {
+    this.ledger = new CommittedLedger((entry) => this.#entryCommitted(entry), startIndex);
+    this.checksStore = checksStore;
     this.#coverage = coverage;
     this.#bounds = bounds;
-    this.#configurations = [{ index: 0, configuration: bootstrap }];
+    this.#configurations = [{ index: startIndex, configuration: bootstrap }];
+  }
+
+  /**
+   * The checker of a lineage that goes on from `disks`, some of which are older copies. It shares only
+   * the entries that they know to be committed, and takes over the processes that run on them.
+   */
+  fork(disks: ReadonlyMap<NodeId, SimDisk>): ClusterChecker {
+    const lives = [...this.#lives.values()].filter(
+      ({ node }) => disks.get(node) === this.#disks.get(node),
+    );
+    const index = Math.max(
+      ...[...disks.values()].flatMap((disk) => [
+        disk.hardState.commitIndex,
+        disk.snapshot.lastIncludedIndex,
+      ]),
+      ...lives.map(({ view }) => view.commitIndex),
+    );
+    const { index: startIndex, configuration } = this.#configurationAt(0);
+    const options = { startIndex, checksStore: false };
+    const fork = new ClusterChecker(this.#coverage, configuration, this.#bounds, options);
+    fork.ledger.inherit(this.ledger, index);
+    fork.#configurations.push(...this.#configurations.slice(1).filter((one) => one.index <= index));
+    for (const [node, disk] of disks) fork.nodeAdded(node, disk);
+    for (const life of lives) {
+      this.#lives.delete(life.node);
+      fork.#lives.set(life.node, life);
+      life.mirror.committedHashAt = (at) => fork.ledger.chainHashAt(at);
+      if (life.steps !== null) life.steps.world = fork.#stepWorld;
+    }
+    return fork;
   }
 
   nodeAdded(node: NodeId, disk: SimDisk): void {
@@ -258,7 +298,7 @@ export class ClusterChecker {
     );
     life.lastApplied = entry.index;
     this.ledger.applied(node, entry, stateHash);
-    if (result !== null) this.history.applied(node, entry, result);
+    if (result !== null && this.checksStore) this.history.applied(node, entry, result);
   }
 
   #observe(life: ObservedLife): void {
@@ -400,9 +440,17 @@ export class ClusterChecker {
 
   /** The latest committed configuration up to `index`. */
   #configurationAt(index: LogIndex): PlacedConfiguration {
-    const placed = this.#configurations.findLast((one) => one.index <= index);
+    const upTo = Math.max(index, this.ledger.startIndex);
+    const placed = this.#configurations.findLast((one) => one.index <= upTo);
     if (placed === undefined) throw new RangeError(`no configuration at ${index}`);
     return placed;
+  }
+
+  #entryCommitted(entry: LogEntry): void {
+    const batch = this.checksStore ? this.history.entryCommitted(entry) : [];
+    if (batch.length > 1) this.#coverage.add("entriesOfSeveralChanges");
+    if (batch.some(({ kind }) => kind === "txn")) this.#coverage.add("entriesWithTransactions");
+    if (entry.kind === "configuration") this.#configurationCommitted(entry);
   }
 
   #configurationCommitted({ index, data }: LogEntry): void {

@@ -17,31 +17,42 @@ interface CommittedEntry {
  * equal states. It outlives every process.
  */
 export class CommittedLedger {
+  /** The entry that the log begins after: 0, unless the lineage was restored from a backup. */
+  readonly startIndex: LogIndex;
+  #startStateHash: string | null = null;
   readonly #entries: CommittedEntry[] = [];
   readonly #onCommitted: (entry: LogEntry) => void;
 
   /** `onCommitted` is called once for each entry, in order. */
-  constructor(onCommitted: (entry: LogEntry) => void) {
+  constructor(onCommitted: (entry: LogEntry) => void, startIndex: LogIndex = 0) {
+    this.startIndex = startIndex;
     this.#onCommitted = onCommitted;
   }
 
   /** The highest index that any node has committed. */
   get lastIndex(): LogIndex {
-    return this.#entries.length;
+    return this.startIndex + this.#entries.length;
+  }
+
+  /** Begins with the entries of `source` up to `index`. */
+  inherit(source: CommittedLedger, index: LogIndex): void {
+    this.#startStateHash = source.#startStateHash;
+    const shared = source.#entries.slice(0, index - this.startIndex);
+    for (const committed of shared) this.#entries.push(committed);
   }
 
   /** Hash of the committed log up to `index`, or null if the log is shorter. */
   chainHashAt(index: LogIndex): number | null {
-    return index === 0 ? EMPTY_CHAIN : (this.#entries[index - 1]?.chainHash ?? null);
+    return index === this.startIndex ? EMPTY_CHAIN : (this.#at(index)?.chainHash ?? null);
   }
 
   entryAt(index: LogIndex): LogEntry | null {
-    return this.#entries[index - 1]?.entry ?? null;
+    return this.#at(index)?.entry ?? null;
   }
 
   /** `node` commits `entry` in `term`. Returns whether it is the first node to do so. */
   committed(node: NodeId, term: Term, entry: LogEntry, chainHash: number): boolean {
-    const known = this.#entries[entry.index - 1];
+    const known = this.#at(entry.index);
     requireInvariant(
       known === undefined || known.chainHash === chainHash,
       "Committed Immutable",
@@ -52,7 +63,7 @@ export class CommittedLedger {
     );
     if (known !== undefined) return false;
     requireInvariant(
-      entry.index === this.#entries.length + 1,
+      entry.index === this.lastIndex + 1,
       "Committed Immutable",
       () => `${node} committed entry ${entry.index} before the entries that precede it`,
     );
@@ -80,7 +91,7 @@ export class CommittedLedger {
 
   /** `node` has applied `entry`. `stateHash` is the hash of its state afterwards. */
   applied(node: NodeId, entry: LogEntry, stateHash: string): void {
-    const known = this.#entries[entry.index - 1];
+    const known = this.#at(entry.index);
     requireInvariant(
       known !== undefined && isSame(known.entry, entry),
       "State Machine Safety",
@@ -100,12 +111,17 @@ export class CommittedLedger {
    * `node` has restored a snapshot. Its state must equal that of applying the log up to `index`.
    */
   restored(node: NodeId, index: LogIndex, stateHash: string): void {
-    const known = this.#entries[index - 1];
+    const isStart = index === this.startIndex;
+    if (isStart) this.#startStateHash ??= stateHash;
     requireInvariant(
-      known !== undefined && known.stateHash === stateHash,
+      stateHash === (isStart ? this.#startStateHash : this.#at(index)?.stateHash),
       "Snapshot Equals Replay",
       () => `the snapshot at ${index} gave ${node} a different state than replaying the log`,
     );
+  }
+
+  #at(index: LogIndex): CommittedEntry | undefined {
+    return this.#entries[index - this.startIndex - 1];
   }
 }
 

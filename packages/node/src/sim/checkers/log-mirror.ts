@@ -16,7 +16,7 @@ export interface LogChange {
  * log is unchanged up to the last entry that is still the same object.
  */
 export class LogMirror {
-  readonly #committedHashAt: HashAt;
+  committedHashAt: HashAt;
   #beforeFirst: LogIndex = 0;
   readonly #entries: LogEntry[] = [];
   /** Hash of the log up to `#beforeFirst`, then up to each entry. */
@@ -24,7 +24,7 @@ export class LogMirror {
 
   /** `committedHashAt` supplies the hashes of the entries that snapshots have replaced. */
   constructor(committedHashAt: HashAt = () => null) {
-    this.#committedHashAt = committedHashAt;
+    this.committedHashAt = committedHashAt;
   }
 
   get lastIndex(): LogIndex {
@@ -34,7 +34,7 @@ export class LogMirror {
   /** Hash of the log up to `index`, or null if the log is shorter. */
   chainHashAt(index: LogIndex): number | null {
     const offset = index - this.#beforeFirst;
-    return offset < 0 ? this.#committedHashAt(index) : (this.#chain[offset] ?? null);
+    return offset < 0 ? this.committedHashAt(index) : (this.#chain[offset] ?? null);
   }
 
   entryAt(index: LogIndex): LogEntry | null {
@@ -74,7 +74,7 @@ export class LogMirror {
   /** A snapshot has replaced the log up to `index`. */
   #startAfter(index: LogIndex): void {
     if (index === this.#beforeFirst) return;
-    const hash = this.#committedHashAt(index) ?? this.chainHashAt(index) ?? UNKNOWN_CHAIN;
+    const hash = this.committedHashAt(index) ?? this.chainHashAt(index) ?? UNKNOWN_CHAIN;
     const count = index - this.#beforeFirst;
     this.#entries.splice(0, count);
     this.#chain.splice(0, count + 1, hash);

@@ -181,8 +181,12 @@ export class SimDisk {
   }
 
   /** A disk with the same durable content: a backup. */
-  static copyOf(disk: SimDisk): SimDisk {
-    const copy = new SimDisk(disk.#snapshot.configuration, disk.#onDurable, disk.#committedHashAt);
+  static copyOf(
+    disk: SimDisk,
+    onDurable: OnDurable = disk.#onDurable,
+    committedHashAt: HashAt = disk.#committedHashAt,
+  ): SimDisk {
+    const copy = new SimDisk(disk.#snapshot.configuration, onDurable, committedHashAt);
     copy.#snapshot = disk.#snapshot;
     copy.#beforeFirst = disk.#beforeFirst;
     copy.#entries = [...disk.#entries];

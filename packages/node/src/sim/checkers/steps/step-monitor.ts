@@ -33,6 +33,7 @@ import {
   hasAlready,
 } from "./snapshot-rules.ts";
 import type { Step, StepBegun, StepInput, StepWorld, TermAt } from "./step.ts";
+import { requireRule } from "./step.ts";
 import {
   checkElected,
   checkPreVoteReplyStep,
@@ -60,10 +61,10 @@ export interface StepMonitorOptions {
  * a view is supplied, whichever is first, to avoid building extra views.
  */
 export class StepMonitor {
+  world: StepWorld;
   readonly #core: RaftCore;
   readonly #termAt: TermAt;
   readonly #config: RaftConfig;
-  readonly #world: StepWorld;
   readonly #answers: ExpectedReplies;
   readonly #pieces: ExpectedChunks;
   readonly #reads: ReadRules;
@@ -77,12 +78,13 @@ export class StepMonitor {
   #answer: ExpectedReply | null = null;
   /** Ticks as a non-leader since the server started or last heard from a leader. */
   #silentTicks = 0;
+  #isWithdrawn = false;
 
   constructor(core: RaftCore, { config, world, readIds }: StepMonitorOptions) {
     this.#core = core;
     this.#termAt = (index) => core.termAt(index);
     this.#config = config;
-    this.#world = world;
+    this.world = world;
     this.#pieces = new ExpectedChunks(config.nodeId);
     this.#reads = new ReadRules(config.nodeId, readIds);
     this.#retirement = new RetirementRules(config.nodeId);
@@ -138,7 +140,13 @@ export class StepMonitor {
       },
       receive: (from, message) => {
         this.#received(from, message);
-        receive(from, message);
+        try {
+          receive(from, message);
+        } catch (error) {
+          // A contradicted server stops in the middle of the step, so there is no result to check.
+          this.#begun = null;
+          throw error;
+        }
       },
       peerDown: (peer) => {
         this.#begin({ kind: "peerDown", peer });
@@ -182,7 +190,13 @@ export class StepMonitor {
     const changeMembers = core.changeMembers.bind(core);
     const transferLeadership = core.transferLeadership.bind(core);
     const readIndex = core.readIndex.bind(core);
+    const withdraw = core.withdraw.bind(core);
     return {
+      withdraw: () => {
+        this.#begin(OTHER);
+        this.#isWithdrawn = true;
+        withdraw();
+      },
       propose: (data) => {
         this.#begin(OTHER);
         return propose(data);
@@ -292,13 +306,19 @@ export class StepMonitor {
     this.#retirement.stepped(step);
     this.#reads.stepped(step);
     this.#transfer.stepped(step);
-    checkElected(step, this.#world);
+    checkElected(step, this.world);
     if (input.kind === "message") this.#checkMessage(step, input.from, input.message);
-    else if (input.kind === "tick") checkTick(step, this.#world, () => this.#uncommitted(step));
+    else if (input.kind === "tick") this.#checkTick(step);
     else if (input.kind === "persisted") checkPersistedStep(step, this.#termAt);
     else if (input.kind === "peerDown") checkPeerDown(step, input.peer);
     else if (input.kind === "snapshotTaken") checkTakenStep(step, input.index);
     else if (input.kind === "snapshotReceived") checkReceivedStep(step, input.message);
+  }
+
+  #checkTick(step: Step): void {
+    const { node, after } = step;
+    if (!this.#isWithdrawn) checkTick(step, this.world, () => this.#uncommitted(step));
+    else requireRule(after.role === "follower", () => `${node} campaigns after it withdrew`);
   }
 
   /** The configurations in the log beyond the commit index. A tick never changes them. */
@@ -320,7 +340,7 @@ export class StepMonitor {
     else if (message.type === "InstallSnapshot") this.#checkPiece(step, from, message);
     else if (message.type === "InstallSnapshotReply") checkChunkReplyStep(step, from, message);
     else if (message.type === "AppendEntriesReply") {
-      checkReplyStep(step, from, message, { world: this.#world, termAt: this.#termAt });
+      checkReplyStep(step, from, message, { world: this.world, termAt: this.#termAt });
     }
   }
 

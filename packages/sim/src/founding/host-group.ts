@@ -1,0 +1,211 @@
+import type { NodeId, MemberAddress } from "@quorate/wire";
+import { clientHello } from "@quorate/wire";
+import { RequestError } from "@quorate/client/lib";
+import { Dialer } from "@quorate/wire/net";
+import type { InitOptions } from "@quorate/wire/founding";
+import type { RaftView } from "@quorate/node/internal/raft/index";
+import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { ClusterChecker } from "@quorate/node/internal/sim/checkers/cluster-checker";
+import { CHUNK_MAX_BYTES } from "@quorate/node/internal/driver/snapshot-transfer";
+import type { DirectoryPlan } from "@quorate/node/internal/storage/directory/waiting-directory";
+import { allMembers } from "@quorate/node/internal/raft/index";
+import type { Stage } from "../machine/stage.ts";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import { SimStack } from "../network/sim-stack.ts";
+import { SimNode } from "../machine/sim-node.ts";
+import { nodeNames } from "../campaign/simulation-plan.ts";
+import type { NodeSettings } from "../machine/node-settings.ts";
+import { NODE_DEFAULTS } from "../machine/node-settings.ts";
+
+export const SIM_REPLACE_MS = 3000;
+const RETRY_MS = 400;
+/** A check reads the status of every node, which costs more than simulating them. */
+const CHECK_INTERVAL_MS = 100;
+const WAIT_MAX_MS = 120_000;
+/** The time of day at which every simulation begins. */
+const START_WALL_MS = 1.9e12;
+
+const HOST_DEFAULTS = {
+  ...NODE_DEFAULTS,
+  autoReplaceMs: SIM_REPLACE_MS,
+  // Coarser than the daemon's, because these runs last for simulated minutes.
+  tickIntervalMs: 50,
+  raft: { ...NODE_DEFAULTS.raft, heartbeatTicks: 2, electionTicks: 10, trailingEntries: 5 },
+  // Small enough that most joins need a snapshot.
+  snapshots: {
+    logBytes: 4096,
+    pieceMaxBytes: CHUNK_MAX_BYTES,
+    sendBytesPerSecond: Infinity,
+    damageChance: 0,
+  },
+};
+
+/** An operator's command, on a machine of its own. */
+export interface SimCommand<Outcome> {
+  readonly machine: string;
+  readonly process: SimProcess;
+  readonly kill: () => void;
+  /** Null while it runs, and if it was killed. */
+  outcome: Outcome | null;
+}
+
+/** Hosts with `auto-join` and one configuration. Each lineage that they found gets its own checker. */
+export abstract class HostGroup {
+  readonly stage: Stage;
+  readonly hosts: SimNode[] = [];
+  /** Called after each durable step of a node without data, and before it can reply. */
+  onWritten: (host: SimNode) => void = () => undefined;
+  readonly #initialCluster: readonly MemberAddress[];
+  /** By origin, which a cluster that was made with --bootstrap lacks at first. */
+  readonly #checkers = new Map<string | undefined, ClusterChecker>();
+
+  /** The hosts are blank, and down. */
+  constructor(stage: Stage, size: number) {
+    this.stage = stage;
+    this.#initialCluster = nodeNames(size).map((id) => ({ id, address: simAddress(id) }));
+    for (const name of nodeNames(size)) this.addHost({ name, machine: name });
+  }
+
+  /** The operator's time of day. */
+  get wallMs(): number {
+    return START_WALL_MS + Math.floor(this.stage.nowMs);
+  }
+
+  /** The host is down until it is started. */
+  addHost(settings: Pick<NodeSettings, "name" | "machine"> & Partial<NodeSettings>): SimNode {
+    const host: SimNode = new SimNode(this.stage, {
+      ...HOST_DEFAULTS,
+      initialCluster: this.#initialCluster,
+      autoJoin: { checkerOf: (plan) => this.#checkerOf(plan), onWritten: () => this.written(host) },
+      observerOf: () => ({ onStep: (before, after) => this.stepped(host, before, after) }),
+      ...settings,
+    });
+    this.hosts.push(host);
+    return host;
+  }
+
+  startAll(): void {
+    for (const host of this.hosts) host.start();
+  }
+
+  /** Blocks the traffic between `host` and `others` until the returned function is called. */
+  cut(host: SimNode, others: readonly SimNode[] = this.hosts): () => void {
+    const machines = others.filter((other) => other !== host).map((other) => other.host);
+    return this.stage.cut(host.host, machines);
+  }
+
+  /** Starts a command. An error of the class `Expected` is its outcome, and any other fails the run. */
+  launch<Result, Failure = never>(
+    machine: string,
+    run: (caller: Pick<InitOptions, "stack" | "dialer" | "hello">) => Promise<Result>,
+    Expected?: new (...given: never[]) => Failure,
+  ): SimCommand<Result | Failure> {
+    const { scheduler, streams, trace, promises } = this.stage;
+    const process = new SimProcess(scheduler, 1, () => undefined);
+    const stack = new SimStack(streams, machine, process);
+    const kill = (): void => {
+      process.kill();
+      streams.down(machine, true);
+    };
+    const command: SimCommand<Result | Failure> = { machine, process, kill, outcome: null };
+    const caller = { stack, dialer: new Dialer({ stack }), hello: clientHello(machine, machine) };
+    const finish = async (): Promise<void> => {
+      try {
+        command.outcome = await run(caller);
+        trace.record("command ends", machine, "ok");
+      } catch (error) {
+        if (Expected !== undefined && error instanceof Expected) command.outcome = error;
+        else promises.failed(error);
+        trace.record("command ends", machine, String(error));
+      }
+    };
+    process.after(0, () => void finish());
+    return command;
+  }
+
+  async finished<Outcome>(command: SimCommand<Outcome>): Promise<Outcome> {
+    await this.until(`${command.machine} returns`, () => command.outcome !== null);
+    return command.outcome as Outcome;
+  }
+
+  /** Runs until `isDone` holds, and fails the run if it does not within two simulated minutes. */
+  async until(what: string, isDone: () => boolean): Promise<void> {
+    const { stage } = this;
+    const endMs = stage.nowMs + WAIT_MAX_MS;
+    while (!isDone()) {
+      requireInvariant(stage.nowMs < endMs, "Liveness", () => {
+        const states = this.hosts.map((host) => `${host.settings.machine} ${describe(host)}`);
+        return `never happened: ${what}\n${states.join("\n")}`;
+      });
+      await stage.runFor(CHECK_INTERVAL_MS);
+    }
+  }
+
+  /** Retries a request of the client library until it succeeds. */
+  async requestFrom<T>(
+    program: SimProgram,
+    send: (client: SimProgram["client"]) => Promise<T>,
+  ): Promise<T> {
+    const results: T[] = [];
+    program.run(async () => {
+      for (;;) {
+        const result = await settled(send(program.client));
+        if (!(result instanceof RequestError)) return results.push(result);
+        await program.sleep(RETRY_MS);
+      }
+    });
+    await this.until("a request succeeds", () => results.length > 0);
+    return results[0] as T;
+  }
+
+  /** Checks that `program` can read each of these acknowledged keys. */
+  async requireKeys(program: SimProgram, keys: readonly string[]): Promise<void> {
+    const found = await this.requestFrom(program, (client) =>
+      Promise.all(keys.map((key) => client.get(key))),
+    );
+    const lost = keys.filter((_key, at) => (found[at]?.found ?? null) === null);
+    requireInvariant(
+      lost.length === 0,
+      "Acknowledged Writes Survive",
+      () => `lost: ${lost.join()}`,
+    );
+  }
+
+  protected written(host: SimNode): void {
+    this.onWritten(host);
+  }
+
+  protected abstract stepped(host: SimNode, before: RaftView, after: RaftView): void;
+
+  #checkerOf({ nodeId, configuration, restored }: DirectoryPlan): ClusterChecker {
+    const { voters, origin } = configuration;
+    if (voters.length === 0) return this.#admitterOf(nodeId);
+    const checker =
+      this.#checkers.get(origin?.id) ?? this.stage.newChecker(configuration, restored?.index);
+    this.#checkers.set(origin?.id, checker);
+    return checker;
+  }
+
+  /** A joiner's data names no origin. By the time it is written, the joiner may even be removed again. */
+  #admitterOf(id: NodeId): ClusterChecker {
+    const led = [...this.#checkers.values()].filter(
+      ({ ledger }) => ledger.lastIndex > ledger.startIndex,
+    );
+    const admitter = led.findLast((checker) =>
+      checker
+        .configurationsInPlay()
+        .some((one) => [...allMembers(one), ...one.retired].includes(id)),
+    );
+    requireInvariant(admitter !== undefined, "Admission", () => `no cluster has admitted ${id}`);
+    return admitter;
+  }
+}
+
+function describe(host: SimNode): string {
+  const status = host.status();
+  if (status === null) return host.waiting()?.text ?? "is down";
+  const members = status.members.map(({ id, role }) => `${id} (${role})`).join(", ");
+  return `is ${status.nodeId}, ${status.role} in term ${status.currentTerm} with ${members}`;
+}

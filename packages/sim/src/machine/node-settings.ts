@@ -1,0 +1,148 @@
+import type { NodeId, MemberAddress } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
+import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
+import type { StoreLimits } from "@quorate/node/internal/kv/state/store-limits";
+import type { Clock } from "@quorate/node/internal/ports/clock";
+import type { SnapshotStore } from "@quorate/node/internal/ports/snapshot-store";
+import type { RaftConfig } from "@quorate/node/internal/raft/index";
+import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
+import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
+import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { MemoryBudget } from "@quorate/node/internal/budget/memory-budget";
+import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
+import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
+import { RAFT_DEFAULTS } from "@quorate/node/internal/raft/index";
+import type { NodeAssembly } from "@quorate/node/internal/server/node-assembly";
+import type { CreateClient } from "../clients/create-client.ts";
+import type { SimProcess } from "./sim-process.ts";
+import type { SimSnapshotStoreOptions } from "../disk/sim-snapshot-store.ts";
+import type { CrashableStorage, DiskSpeed, SimStorageContext } from "../disk/sim-storage.ts";
+import type { SqliteDirectory } from "../disk/sqlite-directory.ts";
+import type { LeaseTimes } from "../checkers/lease-times.ts";
+import type { SimNetwork } from "../network/sim-network.ts";
+import type { SimScheduler } from "./sim-scheduler.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+import type { Trace } from "./trace.ts";
+import { CALM_DISK } from "../disk/sim-storage.ts";
+import type { VolumeObserver } from "../disk/sim-volume.ts";
+import type { Issuer } from "../network/sim-tls.ts";
+import type { PromiseLoop } from "./promise-loop.ts";
+
+/** Replaces parts of every node. A test supplies a broken part to prove that it is caught. */
+export interface NodeParts {
+  readonly createCore?: CreateCore;
+  /** Also check the individual steps of a core from `createCore`. */
+  readonly judgesSteps?: boolean;
+  readonly createStorage?: (context: SimStorageContext) => CrashableStorage;
+  readonly createSnapshots?: (options: SimSnapshotStoreOptions) => SnapshotStore;
+  readonly createStateMachine?: () => KvStateMachine;
+  readonly createClient?: CreateClient;
+  readonly createClock?: (process: SimProcess) => Clock;
+  /** Peers admit a server that has a new, empty directory under its old name. */
+  readonly admitsWiped?: boolean;
+}
+
+/** What all nodes of a simulation share. */
+export interface SimWorld {
+  readonly scheduler: SimScheduler;
+  readonly promises: PromiseLoop;
+  readonly random: SeededRandom;
+  readonly parts: NodeParts;
+  /** Byte streams; null if the run sends whole messages over `network`. */
+  readonly streams: SimStreams | null;
+  readonly network?: SimNetwork;
+  readonly leaseTimes?: LeaseTimes;
+  readonly trace: Trace;
+  readonly coverage: Coverage;
+}
+
+/** How a node takes and sends snapshots. */
+export interface SnapshotSettings {
+  readonly logBytes: number;
+  readonly pieceMaxBytes: number;
+  readonly sendBytesPerSecond: number;
+  /** Probability that a received snapshot is corrupt and must be sent again. */
+  readonly damageChance: number;
+}
+
+/** A process of a node that has restored its state. */
+export interface ServingNode {
+  readonly id: NodeId;
+  readonly process: SimProcess;
+  readonly assembly: NodeAssembly;
+  readonly budget: MemoryBudget;
+}
+
+/** The settings that have a default. */
+interface NodeTuning {
+  readonly raft: Omit<RaftConfig, "nodeId">;
+  readonly tickIntervalMs: number;
+  readonly snapshots: SnapshotSettings;
+  /** TTL of the sessions that the node opens on behalf of clients. */
+  readonly sessionTtlMs: number;
+  /** Null: the store keeps to the features of 0.1, if the fabric allows that. */
+  readonly storeLimits: StoreLimits | null;
+  /** The speed of this node's clock; 1 is accurate. */
+  readonly clockRate: number;
+  readonly diskSpeed: () => DiskSpeed;
+  /** Mean duration of a turn of the process's event loop. */
+  readonly turnMeanUs: () => number;
+  /** The directory of a real database; null to use the storage model. */
+  readonly directory: SqliteDirectory | null;
+}
+
+/** The daemon's timing on a healthy machine, with snapshots early enough for a short run. */
+export const NODE_DEFAULTS: NodeTuning = {
+  raft: { ...RAFT_DEFAULTS, trailingEntries: 50 },
+  tickIntervalMs: 10,
+  snapshots: { logBytes: 10_000, pieceMaxBytes: 4000, sendBytesPerSecond: 1e7, damageChance: 0 },
+  sessionTtlMs: SESSION_TTL_DEFAULT_MS,
+  storeLimits: STORE_LIMITS,
+  clockRate: 1,
+  diskSpeed: () => CALM_DISK,
+  turnMeanUs: () => 0,
+  directory: null,
+};
+
+/** A node's configuration and hardware, and the hooks of its run. Each start reads them again. */
+export interface NodeSettings extends NodeTuning {
+  readonly name: NodeId;
+  /** Its name on the network. */
+  readonly machine: string;
+  /** Tells apart the nodes that run at one address in turn. Default: `machine`. */
+  readonly serial?: string;
+  /** Default: the machine's address. */
+  readonly advertised?: string;
+  readonly clusterId?: string;
+  readonly initialCluster: readonly MemberAddress[];
+  /** If present, the node runs with `auto-join`, and may start on a blank volume. */
+  readonly autoJoin?: VolumeObserver;
+  readonly autoReplaceMs?: number;
+  readonly holdUpgrades?: boolean;
+  /** Default: the cluster has no certificates. */
+  readonly issuer?: Issuer;
+  /** Default: that of a node without a memory limit. */
+  readonly budgetBytes?: number;
+  /** Whether the node claims to serve etcd's API, which changes how the store numbers and retains. */
+  readonly servesEtcd?: boolean;
+  /** Gives each process a further observer, which is notified after the checkers. */
+  readonly observerOf?: (machine: KvStateMachine) => DriverObserver<KvResult>;
+  readonly onServing?: (node: ServingNode, machine: KvStateMachine) => void;
+  readonly onSyncStarted?: (durationUs: number) => void;
+  /** A write or a sync failed, and the process must end. Default: it crashes. */
+  readonly onStorageFailed?: () => void;
+}
+
+/** One start of a node: what its process has before it opens any data. */
+export interface Boot {
+  readonly world: SimWorld;
+  readonly settings: NodeSettings;
+  readonly bootId: string;
+  readonly process: SimProcess;
+  readonly clock: Clock;
+  readonly random: SeededRandom;
+  /** Whether this is still the machine's process. */
+  readonly isAlive: () => boolean;
+  readonly exit: () => void;
+}

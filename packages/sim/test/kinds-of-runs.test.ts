@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeParts, PlanOverrides } from "@quorate/sim";
+import { InvariantViolation, simulate, simulateCopies, simulateLateVolumes } from "@quorate/sim";
+import { SeededRandom } from "@quorate/wire/random";
+import { RaftCore } from "@quorate/node/internal/raft/index";
+import { Inventor, Sceptic } from "../src/broken/broken-parts.ts";
+import { simulateFounding } from "../src/founding/founding-run.ts";
+import { simulateSuccession } from "../src/founding/succession-run.ts";
+import { simulateRecovery } from "../src/recovery/recovery-run.ts";
+import { Deployment } from "../src/applications/deployment.ts";
+import { alone } from "../src/campaign/guarded-run.ts";
+import { Stage } from "../src/machine/stage.ts";
+
+async function campaignRun(overrides: PlanOverrides, parts: NodeParts): Promise<void> {
+  const { failure } = await simulate(1, {
+    overrides: { ...overrides, sizes: { nodes: 3 } },
+    parts,
+  });
+  if (failure !== null) throw new InvariantViolation(failure.invariant, failure.message);
+}
+
+const KINDS: Record<string, (parts: NodeParts) => Promise<unknown>> = {
+  applications: (parts) => campaignRun({ applications: true }, parts),
+  permissions: (parts) => campaignRun({ permissions: true }, parts),
+  "etcd's API": (parts) => campaignRun({ etcd: true }, parts),
+  founding: (parts) => simulateFounding(1, null, false, parts),
+  "late volumes": (parts) => simulateLateVolumes(1, null, parts),
+  succession: (parts) => simulateSuccession(1, { parts }),
+  copies: (parts) => simulateCopies(1, null, parts),
+  recovery: (parts) => simulateRecovery(4, null, parts),
+};
+
+/** One bug that shows in a single step, and one that shows only between the nodes of a lineage. */
+const BUGS = [
+  [Sceptic, "Rules Of A Step"],
+  [Inventor, "Log Matching"],
+] as const;
+
+for (const [kind, run] of Object.entries(KINDS)) {
+  test(`kinds of runs: those with ${kind} find a planted Raft bug`, async () => {
+    for (const [Broken, invariant] of BUGS) {
+      const parts: NodeParts = {
+        judgesSteps: true,
+        createCore: (...given) => new Broken(...given),
+      };
+      await assert.rejects(run(parts), { invariant });
+    }
+  });
+}
+
+test("kinds of runs: restored disks may reuse later indexes, but not change what they had committed", async () => {
+  let Core = RaftCore;
+  const stage = new Stage(new SeededRandom("fork"), null, {
+    createCore: (...given) => new Core(...given),
+  });
+  const cluster = new Deployment(stage, { name: "main", hosts: ["n1"] });
+  const run = (): Promise<void> =>
+    alone(stage.promises, async () => {
+      cluster.start();
+      assert.ok(await stage.runUntil(() => cluster.leader !== null, 5000));
+      await stage.runFor(2000);
+    });
+  await run();
+  const backup = cluster.backUp();
+  await run();
+  cluster.restore(backup);
+  await run();
+  cluster.restore(backup);
+  Core = Inventor;
+  await assert.rejects(run(), { invariant: "Committed Immutable" });
+});
