@@ -389,11 +389,12 @@ function defaultText({ placeholder, default: value }: Row<unknown>): string {
 
 /** Fills in the default of every field that `config` leaves out. */
 export function withDefaults(config: Partial<NodeConfig>): EffectiveConfig {
-  const filled: Record<string, unknown> = { ...config };
+  // Read by name: the spread skips the getters and inherited fields of a program's own object.
+  const { security, storeLimits = STORE_LIMITS } = config;
+  const filled: Record<string, unknown> = { ...config, security, storeLimits };
   for (const { field, group, default: value } of Object.values(SETTINGS)) {
-    if (group === undefined && value !== undefined) filled[field] ??= value;
+    if (group === undefined) filled[field] = config[field as keyof NodeConfig] ?? value;
   }
-  filled["storeLimits"] ??= STORE_LIMITS;
   return filled as EffectiveConfig;
 }
 

@@ -253,7 +253,7 @@ export class QuorateServer {
       directory: storage,
       store,
       isRestored: true,
-      raft: raftConfigOf({ ...config, nodeId }),
+      raft: { ...raftConfigOf(config), nodeId },
       config: withDefaults(config),
       port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
       tls: this.#tls,

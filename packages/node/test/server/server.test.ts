@@ -14,6 +14,7 @@ import {
 } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 import { eventually } from "@quorate/testkit/eventually";
+import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
@@ -432,6 +433,14 @@ test("server: an answer that waited has the bytes of the version that it names",
   });
   assert.deepEqual([versions[0], versions.at(-1)], [1, 4], "what is stored when it is sent");
   for (const client of [writer, reader]) client.close();
+});
+
+test("server: the inherited fields of a program's configuration count", async (t) => {
+  const [parsed] = await localConfigs(t, 1);
+  const storeLimits = { ...STORE_LIMITS, maxBytes: 1_000_000 };
+  const config = Object.create({ ...parsed, storeLimits, allowFaults: true }) as typeof parsed;
+  const { storeMaxBytes, faultsAllowed } = (await startOne(t, config)).status();
+  assert.deepEqual([storeMaxBytes, faultsAllowed], [1_000_000, true]);
 });
 
 test("server: reads that are taken back while they wait make room for what follows", async (t) => {
