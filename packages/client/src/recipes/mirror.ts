@@ -281,7 +281,7 @@ function decoderOption(passed: PassedOptions, plain: Decoder<unknown>): Decoder<
   return jsonDecoder(validatorArgument(json === true ? null : (json as Validator<unknown>)));
 }
 
-/** @throws RequestError `historyChanged` if the client has left `history`. */
+/** @throws RequestError `historyChanged` if the client has left this lineage. */
 function requireLineage({ endedBy }: PinnedLineage): void {
   if (endedBy !== null) throw historyChangedError(endedBy);
 }

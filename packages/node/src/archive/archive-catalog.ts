@@ -63,7 +63,7 @@ export async function findLineages(
   return found;
 }
 
-/** The lineages that came after `history` through restores, recoveries and forks, newest first. */
+/** The lineages that came after `lineage` through restores, recoveries and forks, newest first. */
 export function successorsOf(lineage: Lineage, all: readonly Lineage[]): Lineage[] {
   const found = new Set([lineage]);
   // An origin lists only its last few predecessors. The loop also visits what it adds.

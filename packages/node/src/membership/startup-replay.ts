@@ -7,7 +7,7 @@ const NOTICEABLE_MS = 1000;
 
 /**
  * Tells when a started node has applied the entries that it knew to be committed. Until then its
- * store shows an older history, in which neither the node nor its peers could see a fork.
+ * store shows an older state, in which neither the node nor its peers could see a fork.
  */
 export class StartupReplay {
   readonly #clock: Clock;

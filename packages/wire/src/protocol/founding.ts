@@ -14,6 +14,7 @@ export interface RestorePlan extends t.Of<typeof RESTORE> {}
 const RESTORE = t.map("restore", {
   /** The SHA-256 in the backup's trailer, in hexadecimal. */
   backupId: t.identifier,
+  /** The size of the backup file. */
   sizeBytes: t.integer,
   /** The store's first revision, above every revision of the lineage that was saved. */
   revision: t.integer,

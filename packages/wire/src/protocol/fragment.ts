@@ -16,5 +16,6 @@ export const FRAGMENT = t.message("Fragment", 0x05, {
    * load.
    */
   roundTripMs: t.integer,
+  /** The next bytes of the frame, including its length prefix. */
   data: t.bytes,
 });

@@ -80,7 +80,7 @@ export interface Hello extends t.Of<typeof UNCHECKED_HELLO> {}
 const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   /** Currently 1. */
   protocolVersion: t.integer,
-  /** Null from a client that accepts any cluster. */
+  /** The intended cluster. Null from a client that accepts any. */
   clusterId: t.nullable(t.identifier),
   /** The sender: a node's id, or any client name of 1 to 64 characters. */
   from: t.custom("name", (value) => (value ?? null) as string),
@@ -114,8 +114,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   configurationIndex: t.later(t.nullable(t.integer), null),
   /**
-   * The origin of the node's lineage, once it is committed. Absent if the node knows of none, and
-   * from a client.
+   * The origin of the node's lineage, once it is committed, or the one that it joined with an empty
+   * log. Absent if the node knows of none, and from a client.
    */
   origin: t.optional(t.identifier, null),
   /**
@@ -128,8 +128,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   acquaintances: t.optional(FOUNDERS, null),
   /**
-   * Up to 128 of the latest epochs that the node has applied, oldest first. Sent only to a peer, or to
-   * a client with the capability `history`. Absent means none.
+   * Up to 128 of the latest epochs that the node has applied, as many as fit, oldest first. Sent only
+   * to a peer, or to a client with the capability `history`. Absent means none.
    */
   epochs: t.optional(EPOCHS, null),
   /** Up to 8 lineages that the node's own has replaced, newest first. Absent means none. */
@@ -145,7 +145,7 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   /** Between peers: the sender leads, or follows a leader. Absent means false. */
   hasLeader: t.optional(t.boolean, false),
   /**
-   * Between peers: the highest store level that the sender supports. If it is absent, the capabilities
+   * From a node: the highest store level that it supports. If it is absent, the capabilities
    * show it. Levels above 7 have no capability.
    */
   newestLevel: t.optional(t.integer, null),

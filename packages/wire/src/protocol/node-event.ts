@@ -47,6 +47,7 @@ const EVENT = t.map("event", {
   sequence: t.integer,
   kind: t.word<NodeEventKind>(NODE_EVENT_KINDS, "word"),
   severity: t.word<EventSeverity>(["info", "good", "warning", "bad"]),
+  /** The node's current term. */
   term: t.integer,
   /** Milliseconds since the Unix epoch on the node's wall clock: for display only. */
   wallMs: t.number,

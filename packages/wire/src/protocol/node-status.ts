@@ -108,6 +108,7 @@ const STATUS = t.map("status", {
   clusterId: t.identifier,
   nodeId: t.identifier,
   incarnation: t.identifier,
+  /** Changes with each start. */
   bootId: t.identifier,
   softwareVersion: t.shortName,
   /**
@@ -126,7 +127,9 @@ const STATUS = t.map("status", {
   dataDirectory: PATH,
   role: ROLE,
   currentTerm: t.integer,
+  /** Its vote in the current term. */
   votedFor: t.nullable(t.identifier),
+  /** The current leader, if it knows one. */
   leaderId: t.nullable(t.identifier),
   /** Votes (or pre-votes) granted so far, while a candidate or pre-candidate. */
   votesGranted: t.nullable(t.integer),
@@ -139,6 +142,7 @@ const STATUS = t.map("status", {
   durableIndex: t.integer,
   /** The latest entries as runs of terms, oldest first, ending at `lastLogIndex`. */
   logTail: t.list<TermRun>(TERM_RUN),
+  /** The store's revision. */
   revision: t.integer,
   keyCount: t.integer,
   members: t.list<MemberStatus>(MEMBER),
@@ -152,7 +156,9 @@ const STATUS = t.map("status", {
   writesApplied: t.integer,
   readsServed: t.integer,
   requestsFailed: t.integer,
+  /** The memory that it uses. */
   residentBytes: t.integer,
+  /** The disk space that it uses. */
   storageBytes: t.integer,
   /** Median and 99th percentile latency of the last 1,000 persists. Null before the first. */
   persistP50Ms: t.nullable(t.number),
@@ -210,7 +216,9 @@ const STATUS = t.map("status", {
    * `history-ms` would still keep. Otherwise null.
    */
   historyShortenedBy: t.defaulted(t.nullable(t.identifier), null),
+  /** Number of open leases. */
   leases: t.defaulted(t.integer, 0),
+  /** Number of open watches. */
   watches: t.defaulted(t.integer, 0),
   /**
    * When the newest backup was taken that a client has saved from this process, in ms since 1970.

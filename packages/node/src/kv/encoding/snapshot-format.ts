@@ -60,7 +60,7 @@ export const RESPONSE_BYTES = 41;
 export const TAG_VERSIONS = 8;
 export const VERSIONS_RECORD_BYTES = 9;
 export const VERSION_ROW_BYTES = 44;
-/** From format 9 on, a row ends with its stamp: see mvcc/stamp.ts. */
+/** From format 9 on, a row ends with its stamp: see primitives/stamp.ts. */
 export const STAMP_AT = 44;
 export const STAMPED_ROW_BYTES = 52;
 /** Lease, in format 3, before all versions: u64 id, ttl in ms, end in cluster time in ms. */

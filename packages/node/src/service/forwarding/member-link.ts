@@ -164,7 +164,7 @@ export class MemberLink {
 
   #connected(connection: Connection): void {
     const { bootId, origin = null, epochs, replaces } = connection.remoteHello;
-    // The peer handshake has checked the history of that process, and of no other at its address.
+    // The peer handshake has checked the lineage of that process, and of no other at its address.
     if (this.#isClosed || bootId !== this.route.bootId) {
       connection.close();
       this.close("it has restarted");
@@ -172,8 +172,8 @@ export class MemberLink {
     }
     this.#connection = connection;
     if (epochs !== undefined) {
-      const lineage = replaces === undefined ? {} : { replaces };
-      this.#options.onLineage({ type: "HistoryUpdate", origin, epochs, ...lineage });
+      const replaced = replaces === undefined ? {} : { replaces };
+      this.#options.onLineage({ type: "HistoryUpdate", origin, epochs, ...replaced });
     }
     for (const [id, pending] of this.#pending) this.#transmit(connection, id, pending);
   }
