@@ -24,7 +24,7 @@ export const LATE_VOLUME_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "volumes-abandoned-learner-stays",
     file: `${MEMBERS}/join-desk.ts`,
-    find: "soon(() => this.#removeAbandoned());",
+    find: "clock.soon(() => this.#removeAbandoned());",
     replace: "",
     test: LATE,
   },
