@@ -35,7 +35,7 @@ export const VALUE_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/recipes/update.ts`,
     find: 'compare(key, "value", "=", found.value)',
     replace: 'compare(key, "version", ">", 0)',
-    test: `${TESTS}/hot-key.test.ts`,
+    test: `${TESTS}/hot-key.slow.test.ts`,
   },
   {
     rule: "store",
