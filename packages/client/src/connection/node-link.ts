@@ -471,7 +471,7 @@ export class NodeLink {
       else this.reconnect();
       return;
     }
-    if (message.type === "ErrorReply" || CLIENT_REQUESTS[type].reply !== "stream") {
+    if (message.type === "ErrorReply" || !isStream(type)) {
       this.#requests.delete(requestId);
       if (type !== this.#notedType) this.#answeredAtMs.set(type, this.#options.stack.nowMs());
       this.#notedType = type;
@@ -490,13 +490,12 @@ export class NodeLink {
   /** Waits for the replies in flight, so that closing makes no write's outcome unknown. */
   #renewIfIdle(): void {
     const requests = this.#requests.values();
-    if (
-      !requests.some(
-        ({ sent, message }) => sent && CLIENT_REQUESTS[message.type].reply !== "stream",
-      )
-    )
-      this.reconnect();
+    if (!requests.some(({ sent, message }) => sent && !isStream(message.type))) this.reconnect();
   }
+}
+
+function isStream(type: ClientRequest["type"]): boolean {
+  return CLIENT_REQUESTS[type].reply === "stream";
 }
 
 /** After a false result, the connection calls `onDrain` once it has drained. */
