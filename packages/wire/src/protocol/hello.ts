@@ -154,7 +154,7 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   /** Only 0.3.0 sends and uses it: the memory that a peer has for keys and their history. */
   versionsMaxBytes: t.optional(t.integer, null),
   /** From a node: it knows all requests up to this level. Those of 0.3.0 and earlier have level 0. */
-  requestLevel: t.optional(t.integer, 0),
+  requestLevel: t.orNil(t.optional(t.integer, 0)),
 });
 
 /** What is valid as `from` depends on `role`, which follows it. */
