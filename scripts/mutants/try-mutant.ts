@@ -63,7 +63,7 @@ function byFile(tests: readonly TestRef[]): readonly (readonly [string, readonly
     files.set(file, titles);
   }
   const isSlow = (file: string): number =>
-    Number(/\/(?:sim\/[^/]+$|system\/)|\.slow\./u.test(file));
+    Number(/\/(?:sim\/test\/[^/]+$|system\/)|\.slow\./u.test(file));
   return [...files].sort(([one], [other]) => isSlow(one) - isSlow(other));
 }
 
