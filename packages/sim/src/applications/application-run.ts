@@ -6,7 +6,7 @@ import { LockLedger } from "../checkers/lock-ledger.ts";
 import { PermitLedger } from "../checkers/permit-ledger.ts";
 import { SimLockUser } from "../clients/sim-lock-user.ts";
 import { SimPermitUser } from "../clients/sim-permit-user.ts";
-import { SimProgram } from "../clients/sim-program.ts";
+import { settled, SimProgram } from "../clients/sim-program.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
 import { checkBusyHolder } from "./busy-holder.ts";
@@ -26,6 +26,7 @@ const LIVENESS_LIMIT_MS = 30_000;
 const FAULT_TIME_FACTOR = 3;
 const TIGHT_BUDGET_CHANCE = 0.15;
 const SLOW_MEMBER_CHANCE = 0.1;
+const MISSING_FOUNDER_CHANCE = 0.3;
 const CALM_TURNS = 15;
 
 /**
@@ -63,7 +64,6 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     program("v1"),
     program("v2", cluster.endpoints, false),
   ]);
-  // A new client binds to whichever cluster replies first.
   await requireProgress(stage, writers, [...lockers, ...sharers], 1);
 
   stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
@@ -103,7 +103,39 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     await checkTightBudget(stage);
   } else if (stage.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
     await checkSlowMember(stage);
+  } else if (stage.random.fork("lacks a founder").chance(MISSING_FOUNDER_CHANCE)) {
+    await checkMissingFounder(stage, program);
   }
+}
+
+/**
+ * A cluster has no origin until all its founders have been up, which in other runs takes an instant.
+ * Meanwhile only its members tell it from another cluster with the same id.
+ */
+async function checkMissingFounder(
+  stage: Stage,
+  program: (name: string, endpoints: string[]) => SimProgram,
+): Promise<void> {
+  const young = new Deployment(stage, { name: "young", hosts: ["young1", "young2", "young3"] });
+  const twin = new Deployment(stage, { name: "twin", hosts: ["twin"], clusterId: "young" });
+  for (const server of young.servers.slice(1)) server.start();
+  const user = program("early", [...young.endpoints.slice(-1), ...twin.endpoints]);
+  let isDone = false;
+  user.run(async () => {
+    // Without a reply, the client belongs to no cluster yet.
+    if (!((await settled(user.client.delete("k"))) instanceof Error)) {
+      twin.start();
+      young.stop();
+      const read = await settled(user.client.get("k"));
+      requireInvariant(
+        read instanceof Error,
+        "One History",
+        () => "a client read from its cluster's twin",
+      );
+    }
+    isDone = true;
+  });
+  await stage.runUntil(() => isDone, LIVENESS_LIMIT_MS);
 }
 
 function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbour", Deployment> {
@@ -117,8 +149,8 @@ function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbo
   const clusterId = random.pick(["main", "other"]);
   const neighbour = new Deployment(stage, { name: "neighbour", hosts: ["other"], clusterId });
   cluster.start();
-  // A one-node cluster elects itself immediately, and would otherwise always reply first.
-  stage.after(random.below(2000), () => neighbour.start());
+  // A client whose first request finds two clusters refuses both, and would never write.
+  stage.after(Math.max(100, random.below(2000)), () => neighbour.start());
   return { cluster, neighbour };
 }
 
