@@ -99,12 +99,17 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   await services.check(stage);
   if (stage.random.fork("has outages").chance(0.5)) await checkOutages(stage, cluster, program);
   await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));
+  await checkSpecialCluster(stage);
+}
+
+/** Some runs end with a situation that needs a cluster of its own. */
+async function checkSpecialCluster(stage: Stage): Promise<void> {
   if (stage.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) {
     await checkTightBudget(stage);
   } else if (stage.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
     await checkSlowMember(stage);
   } else if (stage.random.fork("lacks a founder").chance(MISSING_FOUNDER_CHANCE)) {
-    await checkMissingFounder(stage, program);
+    await checkMissingFounder(stage);
   }
 }
 
@@ -112,14 +117,12 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
  * A cluster has no origin until all its founders have been up, which in other runs takes an instant.
  * Meanwhile only its members tell it from another cluster with the same id.
  */
-async function checkMissingFounder(
-  stage: Stage,
-  program: (name: string, endpoints: string[]) => SimProgram,
-): Promise<void> {
+async function checkMissingFounder(stage: Stage): Promise<void> {
   const young = new Deployment(stage, { name: "young", hosts: ["young1", "young2", "young3"] });
   const twin = new Deployment(stage, { name: "twin", hosts: ["twin"], clusterId: "young" });
   for (const server of young.servers.slice(1)) server.start();
-  const user = program("early", [...young.endpoints.slice(-1), ...twin.endpoints]);
+  const endpoints = [...young.endpoints.slice(-1), ...twin.endpoints];
+  const user = new SimProgram("early", stage, stage.random.fork("early"), { endpoints });
   let isDone = false;
   user.run(async () => {
     // Without a reply, the client belongs to no cluster yet.
