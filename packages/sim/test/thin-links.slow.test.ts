@@ -22,3 +22,8 @@ for (const shape of ["all", "uplinks", "downlinks", "oneNode", "client"]) {
     assert.equal(coverage.count("snapshotsOverThinLinks"), 1);
   });
 }
+
+test("thin links: the probe after a snapshot may be repeated", async () => {
+  const { failure } = await simulate(236_201_444);
+  assert.equal(failure, null);
+});
