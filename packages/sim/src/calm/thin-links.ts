@@ -2,7 +2,6 @@ import { QuorateClient } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan, ThinLinks } from "../campaign/simulation-plan.ts";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
-import { RAFT_DEFAULTS } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -82,10 +81,7 @@ export async function crossThinLinks(
     if (isCompacted()) cluster.coverage.add("snapshotsOverThinLinks");
     // The size of a new snapshot is reported a little later than its log is compacted.
     await cluster.runUntil(() => false, READ_LIMIT_US);
-    const logBytes = leader.appliedBytesAboveSnapshot();
-    // The first AppendEntries is a probe, which is sent again if a heartbeat's reply arrives first.
-    const probeBytes = Math.min(logBytes, RAFT_DEFAULTS.appendEntriesMaxBytes);
-    const missed = leader.snapshotBytes() + logBytes + probeBytes;
+    const missed = leader.snapshotBytes() + leader.appliedBytesAboveSnapshot();
     cluster.start(absent);
     await transfers.check("catching up", { client: 0, leader: missed }, () => Promise.resolve());
   }
