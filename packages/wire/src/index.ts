@@ -58,6 +58,7 @@ export { EPOCHS_MAX, lastNumberOf } from "./protocol/history-update.ts";
 export type * from "./protocol/requests/registry.ts";
 export type * from "./protocol/node-event.ts";
 export type * from "./protocol/node-status.ts";
+export * from "./protocol/slow.ts";
 export type * from "./protocol/ping.ts";
 export type { SessionOperation } from "./protocol/session.ts";
 export type { ErrorReply, Outcome } from "./protocol/requests/error-reply.ts";

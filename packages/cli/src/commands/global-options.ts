@@ -7,6 +7,7 @@ import { OUTPUT_FORMATS, type OutputFormat } from "../output/printer.ts";
 import { type Environment, environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
 import { parseEndpoints } from "../target/resolve-target.ts";
+import { paced } from "../connection/connection-settings.ts";
 
 export interface RawGlobalOptions {
   readonly endpoints?: readonly string[];
@@ -108,6 +109,9 @@ export function globalOptionsOf(program: Command, environment: Environment): Glo
     if (path === null) return null;
     return { path, source: isFlagged(name) ? `--${name}` : variable, isFlagged: isFlagged(name) };
   };
+  const givenTimeoutMs = isFlagged("timeout")
+    ? raw.timeout
+    : environmentValue(environment, "QUORATE_TIMEOUT", timeoutArgument);
   return {
     endpoints: raw.endpoints ?? null,
     credentials: file("credentials", "QUORATE_CREDENTIALS"),
@@ -115,7 +119,10 @@ export function globalOptionsOf(program: Command, environment: Environment): Glo
     user: raw.user?.split(":", 1)[0] ?? null,
     clusterName: orFromEnvironment("name", raw.name ?? null, "QUORATE_CLUSTER", checkClusterName),
     clusterNameFlagged: isFlagged("name"),
-    timeoutMs: orFromEnvironment("timeout", raw.timeout, "QUORATE_TIMEOUT", timeoutArgument),
+    givenTimeoutMs,
+    get timeoutMs() {
+      return givenTimeoutMs ?? paced(raw.timeout);
+    },
     output: orFromEnvironment("output", raw.output, "QUORATE_OUTPUT", outputArgument),
     hex: raw.hex,
     color: raw.color,

@@ -1,12 +1,14 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 
 import type { SecurityOptions } from "@quorate/client/lib";
+import { pacedMs } from "@quorate/wire";
 
 /** The credentials of a command's connections. `credentials` is always set, or QUORATE_CREDENTIALS would apply. */
 export type ConnectionSettings = SecurityOptions & Required<Pick<SecurityOptions, "credentials">>;
 
 interface Slot {
   settings: ConnectionSettings;
+  isSlow?: boolean;
   warn?: ((message: string) => void) | undefined;
 }
 
@@ -39,6 +41,16 @@ export function connectWith(settings: ConnectionSettings): void {
 
 export function connectionSettings(): ConnectionSettings {
   return (ofCommand.getStore() ?? latest).settings;
+}
+
+/** Records that the running command's cluster is slow, as its folder or a node's hello has shown. */
+export function noteSlow(): void {
+  (ofCommand.getStore() ?? latest).isSlow = true;
+}
+
+/** A default time to wait for Raft: `usualMs`, or longer once the cluster is known to be slow. */
+export function paced(usualMs: number): number {
+  return pacedMs(usualMs, (ofCommand.getStore() ?? latest).isSlow);
 }
 
 /** Warns once per command, however many clients and status queries it uses. */

@@ -24,6 +24,9 @@ export interface GlobalOptions {
   readonly config: FileOption | null;
   /** From `--user`, without any password; null: not given. */
   readonly user: string | null;
+  /** From `--timeout` or QUORATE_TIMEOUT; null: not given. */
+  readonly givenTimeoutMs: number | null;
+  /** That, or the default, which grows once the cluster is known to be slow. Read it late. */
   readonly timeoutMs: number;
   readonly output: OutputFormat;
   readonly hex: boolean;

@@ -28,6 +28,7 @@ export interface RequestedShape extends RequestedPorts {
   readonly basePort: number | null;
   readonly directory: string | null;
   readonly secure?: boolean;
+  readonly slow?: boolean | undefined;
   readonly maxTxnOps?: number | undefined;
   readonly restoreFrom?: string | undefined;
   readonly restorePoint?: string | undefined;
@@ -201,6 +202,7 @@ export async function createCluster(
     removedIds: [],
     bootstrapped: false,
     ...(shape.secure === true ? { secure: true } : {}),
+    ...(shape.slow === true ? { slow: true } : {}),
     ...offsets,
     ...(shape.maxTxnOps === undefined ? {} : { maxTxnOps: shape.maxTxnOps }),
     ...(shape.restoreFrom === undefined

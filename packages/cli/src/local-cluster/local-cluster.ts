@@ -229,14 +229,23 @@ export class LocalCluster {
   /** The caller must hold the cluster's lock. @throws CommandError if a node runs with another value. */
   setMaxTxnOps(maxTxnOps: number): void {
     const before = this.file.maxTxnOps ?? LIMITS.transactionOperations.value;
-    if (maxTxnOps === before) return;
+    if (maxTxnOps !== before) this.#changeSetting({ maxTxnOps }, `with --max-txn-ops ${before}`);
+  }
+
+  /** Like {@link setMaxTxnOps}. */
+  setSlow(slow: boolean): void {
+    if (slow === (this.file.slow ?? false)) return;
+    this.#changeSetting({ slow }, slow ? "at full speed" : "with --slow");
+  }
+
+  #changeSetting(change: Partial<ClusterFile>, before: string): void {
     if (this.nodes().some(({ state }) => state !== "down")) {
-      const message = `cluster "${this.name}" is running with --max-txn-ops ${before}`;
+      const message = `cluster "${this.name}" is running ${before}`;
       throw new CommandError("localConflict", message, {
         try: [`quorate down --name ${this.name}   (keeps the data; then repeat this command)`],
       });
     }
-    this.#write({ maxTxnOps });
+    this.#write(change);
   }
 
   /** Records that the restore has finished, after which the nodes start like any others. */

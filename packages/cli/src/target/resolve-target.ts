@@ -7,7 +7,7 @@ import { openAllClusters } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { listClusterNames } from "../local-cluster/folders/state-directory.ts";
-import { connectWith } from "../connection/connection-settings.ts";
+import { connectWith, noteSlow } from "../connection/connection-settings.ts";
 import { AccessFiles } from "./access-files.ts";
 import { DEFAULT_RULE } from "./unreachable.ts";
 
@@ -104,7 +104,8 @@ function findLocalCluster(context: CommandContext): LocalCluster | null {
 }
 
 /** Whoever controls a local cluster's processes is its admin, whatever credentials are given. */
-export function connectAsOwner({ keyPath }: LocalCluster): void {
+export function connectAsOwner({ keyPath, file }: LocalCluster): void {
+  if (file.slow === true) noteSlow();
   connectWith({ credentials: keyPath ?? false });
 }
 

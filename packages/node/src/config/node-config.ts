@@ -1,3 +1,4 @@
+import { SLOW } from "@quorate/wire";
 import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
@@ -75,7 +76,8 @@ function parseValues(raw: RawSettings, faults: ConfigFault[]): Values {
     if (parsed.kind === "value") Object.assign(values, { [setting.field]: parsed.value });
     else faults.push({ key, problem: parsed.problem, remedy: parsed.remedy });
   }
-  return values;
+  const { heartbeatIntervalMs, electionTimeoutMs } = SLOW;
+  return values.slow === true ? { heartbeatIntervalMs, electionTimeoutMs, ...values } : values;
 }
 
 /** Requires broadcastTime << electionTimeout (Raft §5.6), and whole numbers of ticks. */

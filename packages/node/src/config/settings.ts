@@ -61,6 +61,11 @@ export interface NodeConfig extends EtcdConfig {
    */
   readonly electionTimeoutMs: number;
   /**
+   * Runs at a speed that a person can follow: delays Raft messages, and notices a failed leader only
+   * by its silence. `parseNodeConfig` also lengthens the two intervals above, unless they are set.
+   */
+  readonly slow?: boolean;
+  /**
    * The leader serves reads without contacting a quorum for a while after it last heard from one
    * (Diss. §6.4.1). All members must use the same value. Reads stay linearizable only if no
    * member's clock runs more than 10% faster than another's, and no machine is suspended.
@@ -264,6 +269,11 @@ const ROWS: Rows = {
     ...wholeNumber("milliseconds", 3, 600_000),
     default: 300,
     presence: "required",
+  },
+  slow: {
+    flag: "slow",
+    help: "for learning: slow enough to watch; set on all members or none",
+    ...SWITCH,
   },
   leaseReads: {
     flag: "lease-reads",

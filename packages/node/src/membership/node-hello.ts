@@ -18,6 +18,7 @@ import {
   REQUEST_LEVEL,
   RESTORE_CAPABILITY,
   STORE_CAPABILITY,
+  isSlow,
 } from "@quorate/wire";
 import { NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { RaftView } from "../raft/index.ts";
@@ -120,6 +121,7 @@ function introductionOf(identity: NodeIdentity): Hello {
     capabilities: CAPABILITIES,
     newestLevel: NEWEST_LEVEL,
     requestLevel: REQUEST_LEVEL,
+    ...(isSlow(identity) ? { isSlow: true } : {}),
     // Starts are counted only once there is data, or a client would take a restart for a restore.
     bootNumber: null,
     configurationIndex: 0,

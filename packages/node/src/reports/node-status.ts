@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { NodeStatus } from "@quorate/wire";
-import { SOFTWARE_VERSION } from "@quorate/wire";
+import { SOFTWARE_VERSION, SLOW } from "@quorate/wire";
 import type { NodeConfig } from "../config/settings.ts";
 
 /** The parts of a status that do not change while a process runs. */
@@ -16,6 +16,7 @@ export type NodeIdentity = Pick<
   | "dataDirectory"
   | "electionTimeoutMs"
   | "heartbeatIntervalMs"
+  | "messageDelayMs"
 >;
 
 /** `stored` is the part from the data directory, if any. Each call generates a new `bootId`. */
@@ -34,5 +35,6 @@ export function identityOf<Stored extends object>(
     dataDirectory,
     electionTimeoutMs: config.electionTimeoutMs,
     heartbeatIntervalMs: config.heartbeatIntervalMs,
+    ...(config.slow === true ? { messageDelayMs: SLOW.messageDelayMs } : {}),
   };
 }

@@ -35,7 +35,7 @@ import {
 } from "../storage/index.ts";
 import { NodeTrace } from "../trace/node-trace.ts";
 import type { Replacement } from "../transport/succession.ts";
-import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
+import { PEER_LINK_DEFAULTS, SLOW_PEER_LINKS } from "../transport/tcp-transport.ts";
 import type { PeerRefusal } from "./assembly-options.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { awaitMembership, awaitRecovery } from "./await-membership.ts";
@@ -258,7 +258,7 @@ export class QuorateServer {
       port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
       tls: this.#tls,
       etcdUrl: this.#etcd?.url,
-      links: PEER_LINK_DEFAULTS,
+      links: config.slow === true ? SLOW_PEER_LINKS : PEER_LINK_DEFAULTS,
       budget: dependencies.budget,
       exits: {
         crash: () => process.kill(process.pid, "SIGKILL"),

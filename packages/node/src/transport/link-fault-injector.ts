@@ -18,12 +18,15 @@ interface Queue {
 export class LinkFaultInjector {
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #delayMs: number;
   #rules: readonly LinkFault[] = [];
   readonly #byLink = new Map<string, LinkFault & { readonly jitterMs?: number }>();
   /** Only for links that have delayed messages. */
   readonly #queues = new Map<string, Queue>();
 
-  constructor(clock: Clock, random: Random) {
+  /** @param delayMs the delay of the links that have no rule. */
+  constructor(clock: Clock, random: Random, delayMs = 0) {
+    this.#delayMs = delayMs;
     this.#clock = clock;
     this.#random = random;
   }
@@ -68,7 +71,7 @@ export class LinkFaultInjector {
   /** Calls `pass` now, later or never. Messages on one link keep their order. */
   apply(peer: NodeId, direction: Direction, pass: () => void): void {
     const link = keyOf(peer, direction);
-    const { dropRate = 0, delayMs = 0, jitterMs = 0 } = this.#byLink.get(link) ?? {};
+    const { dropRate = 0, delayMs = this.#delayMs, jitterMs = 0 } = this.#byLink.get(link) ?? {};
     if (dropRate > 0 && this.#random.below(GRAIN) < dropRate * GRAIN) return;
     const queue = this.#queues.get(link);
     const offMs = jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(GRAIN)) / GRAIN - 1);

@@ -6,7 +6,7 @@ import type {
   RaftMessage,
   WireMessage,
 } from "@quorate/wire";
-import { isRaftMessage } from "@quorate/wire";
+import { isRaftMessage, pacedMs, SLOW } from "@quorate/wire";
 import type { Connection, ConnectionHandlers, Dialer, NetworkStack } from "@quorate/wire/net";
 import { ConnectionError, systemStack } from "@quorate/wire/net";
 import type { Clock } from "../ports/clock.ts";
@@ -83,6 +83,13 @@ export const PEER_LINK_DEFAULTS: PeerLinkLimits = {
   queueMaxBytes: 32 * 1024 * 1024,
 };
 
+/** {@link PeerLinkLimits} with the setting `slow`. */
+export const SLOW_PEER_LINKS: PeerLinkLimits = {
+  ...PEER_LINK_DEFAULTS,
+  farewellMs: pacedMs(PEER_LINK_DEFAULTS.farewellMs, true),
+  messageDelayMs: SLOW.messageDelayMs,
+};
+
 /** What the transport knows of one peer. */
 export interface PeerContact {
   readonly connected: boolean;
@@ -108,6 +115,8 @@ export class TcpTransport implements Transport {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #inbound = new Inbound();
   readonly #faults: LinkFaultInjector;
+  /** Holds messages for `messageDelayMs`, whatever faults are set or healed. Null: no delay. */
+  readonly #travel: LinkFaultInjector | null;
   readonly #lastContactMs = new Map<NodeId, number>();
   /** The members from the last {@link setPeers}. */
   #members: ReadonlySet<NodeId>;
@@ -118,7 +127,10 @@ export class TcpTransport implements Transport {
 
   constructor(options: TcpTransportOptions) {
     this.#options = options;
-    this.#faults = new LinkFaultInjector(options.clock, options.random);
+    const { clock, random, limits } = options;
+    const { messageDelayMs = 0 } = limits;
+    this.#faults = new LinkFaultInjector(clock, random);
+    this.#travel = messageDelayMs > 0 ? new LinkFaultInjector(clock, random, messageDelayMs) : null;
     this.#members = new Set(options.peers.map(({ id }) => id));
     for (const peer of options.peers) this.#addPeer(peer.id, addressesOf(peer));
   }
@@ -221,6 +233,7 @@ export class TcpTransport implements Transport {
   close(): Promise<void> {
     this.#closed = true;
     this.#faults.stop();
+    this.#travel?.stop();
     for (const peer of this.#peers.values()) peer.close();
     this.#inbound.close();
     return Promise.resolve();
@@ -349,7 +362,7 @@ export class TcpTransport implements Transport {
           const { wanted } = peer;
           if (wanted !== null && wanted !== remoteAddress) onElsewhere?.(id, remoteAddress, wanted);
         },
-        onDown: (refused) => this.#handlers?.onPeerDown(id, refused),
+        onDown: (refused) => this.#handlers?.onPeerDown(id, refused && this.#travel === null),
         onMissed: () => {
           const { wanted } = peer;
           if (wanted !== null && this.#inbound.noteMissed(id)) onElsewhere?.(id, null, wanted);
@@ -389,6 +402,11 @@ export class TcpTransport implements Transport {
       );
       return;
     }
+    if (this.#travel === null) this.#arrive(id, message, handlers);
+    else this.#travel.apply(id, "from", () => this.#arrive(id, message, handlers));
+  }
+
+  #arrive(id: NodeId, message: RaftMessage, handlers: TransportHandlers): void {
     if (this.#faults.isEmpty) this.#deliver(id, message, handlers);
     else this.#faults.apply(id, "from", () => this.#deliver(id, message, handlers));
   }

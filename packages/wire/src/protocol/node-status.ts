@@ -244,5 +244,7 @@ const STATUS = t.map("status", {
   exclusion: t.defaulted(t.nullable(t.text), null),
   /** Which file was deleted or replaced under the node. Its storage is then `stalled` for good. */
   storageLoss: t.defaulted(t.nullable(t.text), null),
+  /** With the setting `slow`: how long each Raft message takes to reach this node. */
+  messageDelayMs: t.optional(t.integer, 0),
 });
 export const NODE_STATUS: t.Field<NodeStatus> = STATUS;

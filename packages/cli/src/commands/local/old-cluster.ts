@@ -137,7 +137,7 @@ function printDeleted(context: CommandContext, name: string, kept: readonly stri
   printKept(context, kept);
 }
 
-/** Fills in the ports and the `maxTxnOps` that `shape` leaves open, as the cluster's clients expect them. */
+/** Fills in the ports and settings that `shape` leaves open, as the cluster's clients expect them. */
 export function inheritPorts(old: ClusterFile, shape: RequestedShape): RequestedShape {
   const [first] = old.nodes;
   if (first === undefined) return shape;
@@ -145,12 +145,13 @@ export function inheritPorts(old: ClusterFile, shape: RequestedShape): Requested
   const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
   const port = Math.max(1, first.port - number + 1);
   const sidePorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
-  const { maxTxnOps = old.maxTxnOps } = shape;
+  const { maxTxnOps = old.maxTxnOps, slow = old.slow } = shape;
   return {
     ...shape,
     basePort: shape.basePort ?? port,
     ...withPortsOf(sidePorts, shape),
     maxTxnOps,
+    ...(slow === undefined ? {} : { slow }),
   };
 }
 

@@ -1,4 +1,4 @@
-import { LIMITS, type NodeId } from "@quorate/wire";
+import { LIMITS, type NodeId, SLOW } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { CatchUp, haveCaughtUp } from "../../cluster/health/cluster-progress.ts";
@@ -36,10 +36,12 @@ import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../target/
 import { lock, targetOf } from "../../target/local-nodes.ts";
 import { afterFailure, confirmRemoval, removeOld, settleOld } from "./old-cluster.ts";
 import { showingStarts } from "./while-starting.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
 Examples:
   quorate up                                  three nodes on 127.0.0.1:7001 to 7003
+  quorate up --slow                           slow enough to watch
   quorate up -n 5 --name five --base-port 7101
   quorate up --secure                         with TLS and users, as in production
   quorate up --http-listen 7081               with metrics and probes on ports 7081 to 7083
@@ -58,6 +60,7 @@ Exit code 9: a port is in use, or the cluster already exists with different node
 const NODES_MAX = 99;
 /** The wait for a leader fails after this long without progress. */
 const STALL_TIMEOUT_MS = 20_000;
+const SLOW_NOTE = `This cluster is slow: a message takes ${SLOW.messageDelayMs} ms, an election timeout ${SLOW.electionTimeoutMs / 1000} to ${(2 * SLOW.electionTimeoutMs) / 1000} s.`;
 
 interface UpOptions extends PastPointFlags {
   readonly nodes?: number;
@@ -65,6 +68,7 @@ interface UpOptions extends PastPointFlags {
   readonly dir?: string;
   readonly httpListen?: number;
   readonly etcd?: boolean;
+  readonly slow?: boolean;
   readonly etcdBasePort?: number;
   readonly maxTxnOps?: number;
   readonly from?: string;
@@ -96,6 +100,7 @@ async function openOrCreate(
   if (existing !== null) {
     await moveSidePorts(existing, shape);
     if (shape.maxTxnOps !== undefined) existing.setMaxTxnOps(shape.maxTxnOps);
+    if (shape.slow !== undefined) existing.setSlow(shape.slow);
     return { cluster: existing, isNew: false };
   }
   return { cluster: await createCluster(context.stateRoot, name, shape), isNew: true };
@@ -148,7 +153,7 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
     catchUp.isDone(report, runningIn(report)) ? report : null;
   // An explicit `--wait` is a hard deadline, even if the nodes are still making progress.
   const leftMs = typeof waitMs === "number" ? began + waitMs - performance.now() : null;
-  const limits = { stallMs: leftMs === null ? STALL_TIMEOUT_MS : Infinity, totalMs: leftMs };
+  const limits = { stallMs: leftMs === null ? paced(STALL_TIMEOUT_MS) : Infinity, totalMs: leftMs };
   try {
     const { found } = await showingStarts(
       context,
@@ -241,6 +246,7 @@ function printRunning(
     name: cluster.name,
     directory: cluster.file.directory,
     ...accessFields(cluster),
+    ...(cluster.file.slow === true ? { slow: true } : {}),
     alreadyRunning: launched.length === 0,
     started: launched.map(({ id }) => id),
     processes: nodes.map(processFields),
@@ -269,6 +275,7 @@ async function startCluster(context: CommandContext, startup: Startup): Promise<
       backup === null ? null : await restoreLocally(context, cluster, backup, signal);
     if (isNew || backup !== null) await settleOld(context, cluster.name);
     if (!cluster.file.bootstrapped) cluster.noteBootstrapped();
+    if (cluster.file.slow === true) context.printer.line(SLOW_NOTE);
     const report = waitMs === false ? null : await waitForLeader(context, startup);
     if (report !== null) await finishRestore(context, cluster);
     printRunning(context, startup, launched, { report, restored });
@@ -300,6 +307,7 @@ function shapeOf(options: UpOptions, backup: BackupArgument | null): RequestedSh
     basePort: options.basePort ?? null,
     directory: options.dir ?? null,
     secure: options.secure,
+    slow: options.slow,
     httpPort: options.httpListen,
     etcd: options.etcdBasePort ?? options.etcd,
     maxTxnOps: options.maxTxnOps,
@@ -361,6 +369,8 @@ export function addUpCommand({ program, act }: CommandLine): void {
       "port of the first node, 7001 by default; the others use the next ports",
       wholeNumberArgument("--base-port", 1, 65_535),
     )
+    .option("--slow", "run slowly enough to watch Raft; the cluster keeps this setting")
+    .option("--no-slow", "run at full speed again")
     .option("--dir <folder>", "folder for data and logs (default: the user's state folder)")
     .option("--secure", "create a cluster key, and require TLS and authentication", false)
     .option(

@@ -20,6 +20,7 @@ interface LoggedStart {
   readonly clusterId: string;
   readonly dataDirectory: string;
   readonly isSecure: boolean;
+  readonly isSlow: boolean;
   readonly offsets: PortOffsets;
   readonly maxTxnOps: string | undefined;
   readonly members: readonly Omit<LocalNode, "joining">[];
@@ -71,6 +72,7 @@ function startIn(path: string, line: string): LoggedStart | null {
       clusterId: config.identifier("clusterId"),
       dataDirectory: config.path("dataDirectory"),
       isSecure: line.includes('"isSecure":true'),
+      isSlow: line.includes('"slow":true'),
       offsets: offsetsIn(config),
       maxTxnOps: /"maxTxnOps":(\d+)/u.exec(line)?.[1],
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
@@ -118,6 +120,7 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     // If any node has data, the cluster has run, and no node may start with an empty log.
     bootstrapped: ids.some((id) => namesIn(join(nodes, id, "data")).length > 0),
     ...(newest.isSecure ? { secure: true } : {}),
+    ...(newest.isSlow ? { slow: true } : {}),
     ...newest.offsets,
     ...(newest.maxTxnOps === undefined ? {} : { maxTxnOps: Number(newest.maxTxnOps) }),
     home: null,

@@ -87,6 +87,8 @@ export interface ClusterFile extends PortOffsets {
   readonly secure?: true;
   /** The nodes' `max-txn-ops`. Absent: the default. */
   readonly maxTxnOps?: number;
+  /** Whether the nodes have the setting `slow`. */
+  readonly slow?: boolean;
   /** The backup of an unfinished `up --from`. Until that finishes, blank nodes wait for it. */
   readonly restoreFrom?: string | undefined;
   /** The flag that follows it in the command, if that named an earlier state of an archive. */
@@ -137,6 +139,7 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
     ...(fields.has("httpPortOffset") ? { httpPortOffset: fields.integer("httpPortOffset") } : {}),
     ...(fields.has("etcdPortOffset") ? { etcdPortOffset: fields.integer("etcdPortOffset") } : {}),
     ...(fields.has("maxTxnOps") ? { maxTxnOps: fields.integer("maxTxnOps") } : {}),
+    ...(fields.has("slow") ? { slow: fields.boolean("slow") } : {}),
     ...(isSecure ? { secure: true } : {}),
     ...(isRestoring ? { restoreFrom: fields.path("restoreFrom") } : {}),
     ...(fields.has("restorePoint") ? { restorePoint: fields.string("restorePoint") } : {}),

@@ -89,6 +89,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     httpPort === null ? [] : ["--http-listen", String(httpPort)],
     etcdPort === null ? [] : ["--etcd-listen", String(etcdPort)],
     cluster.maxTxnOps === undefined ? [] : ["--max-txn-ops", String(cluster.maxTxnOps)],
+    cluster.slow === true ? ["--slow"] : [],
     keyPath === null ? [] : ["--cluster-key", keyPath, "--secure"],
   ].flat();
   if (cluster.restoreFrom !== undefined) return [...flags, "--auto-join"];

@@ -9,7 +9,7 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
   const { clusterId, nodeId, incarnation, bootId, softwareVersion, address, retired } = status;
   const { role, currentTerm, leaderId, members, configurationIndex, storageState } = status;
   // Every read returns the revision and the applied index too.
-  const { revision, lastApplied, electionTimeoutMs, heartbeatIntervalMs } = status;
+  const { revision, lastApplied, electionTimeoutMs, heartbeatIntervalMs, messageDelayMs } = status;
   return {
     ...HIDDEN,
     clusterId,
@@ -38,6 +38,7 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
     durableIndex: lastApplied,
     electionTimeoutMs,
     heartbeatIntervalMs,
+    ...(messageDelayMs === undefined ? {} : { messageDelayMs }),
     security: reducedSecurity(status.security ?? null),
   };
 }
