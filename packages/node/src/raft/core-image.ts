@@ -52,7 +52,7 @@ export function imageOf(state: RaftState): CoreImage {
 
 export function loadImage(state: RaftState, image: CoreImage): void {
   const { leader } = image;
-  Object.assign(state, image.plain);
+  Object.assign(state, { revision: 1 }, image.plain);
   state.persistence.load(image.persistence);
   state.configurations.load(image.configurations);
   state.outbox.deferred = [...image.deferred];

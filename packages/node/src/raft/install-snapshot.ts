@@ -128,7 +128,10 @@ export function handleInstallSnapshotReply(
   if (reply.lastIncludedIndex === 0) return;
   progress.heard();
   if (reply.installed) {
+    const awaited = progress.state === "snapshot";
     progress.snapshotInstalled(reply.lastIncludedIndex);
+    // The logs match here. A probe's entries would be sent again after the next heartbeat's reply.
+    if (awaited && state.revision > 1) progress.state = "replicate";
     advanceCommitIndex(state);
   } else if (progress.state === "snapshot") {
     const { snapshotId, nextOffset } = reply;

@@ -78,6 +78,8 @@ export class RaftState {
   readonly persistence: Persistence;
   /** Only a replay has one. */
   observer: Observer | null = null;
+  /** The version of the core's decisions. It is 1 only in the replay of a trace from 0.3 or before. */
+  readonly revision: 1 | 2 = 2;
 
   // Persistent state on all servers.
   currentTerm: Term;
