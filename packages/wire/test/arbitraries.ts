@@ -180,6 +180,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
     }),
     { maxLength: 4 },
   ),
+  electionTimerMs: orNull(measure),
   electionTimerLeft: orNull(fc.double({ min: 0, max: 1, noNaN: true })),
   electionTimeoutMs: measure,
   heartbeatIntervalMs: measure,
@@ -553,6 +554,8 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     ttlMs: measure,
   }),
   AimFault: message("AimFault", { requestId: integer, fault: orNull(aimedFault), ttlMs: measure }),
+  ExpireTimer: message("ExpireTimer", { requestId: integer }),
+  ExpireTimerReply: message("ExpireTimerReply", { requestId: integer }),
   AimFaultReply: message("AimFaultReply", { requestId: integer }),
   ReadLog: message("ReadLog", { requestId: integer, lastIndex: orNull(integer), count: integer }),
   ReadLogReply: message("ReadLogReply", {

@@ -56,6 +56,7 @@ const LATER_STATUS = {
   format: null,
   newestFormat: null,
   isUpgradeHeld: false,
+  electionTimerMs: null,
   exclusion: null,
   differsFrom: null,
   storeBytes: 0,

@@ -8,6 +8,7 @@ export interface Deciding {
   readonly id: NodeId;
   readonly view: ReturnType<RaftCore["view"]>;
   readonly electionTicks: number;
+  readonly hasPreVotes: boolean;
   /** The voters that support its campaign. */
   readonly supporters: readonly NodeId[];
   /** The node that its current input is about. */
@@ -35,13 +36,14 @@ export function turnOf(reason: Transition, deciding: Deciding): TurnInTerm {
   const candidate = (cause: string): TurnInTerm => ({
     turn: "candidate",
     term: next,
-    sentence: `${id} ${cause}: it becomes a candidate in term ${next} and votes for itself, which counts once it is on disk.`,
+    sentence: `${cause}: it becomes a candidate in term ${next} and votes for itself, which counts once it is on disk.`,
   });
   const other = (predicate: string): TurnInTerm => ({
     turn: "other",
     term: view.role === "candidate" ? term : next,
     sentence: `${id} ${predicate}.`,
   });
+  const campaign = deciding.hasPreVotes ? preVote : candidate;
   switch (reason) {
     case "leaderDown":
       return lostLeader("");
@@ -50,11 +52,15 @@ export function turnOf(reason: Transition, deciding: Deciding): TurnInTerm {
     case "firstInOrder":
       return preVote(`${id} is the first of the remaining voters and need not wait for its timer`);
     case "timerExpired":
-      return preVote(timeoutClause(deciding));
+      return campaign(timeoutClause(deciding));
+    case "timerForced":
+      return campaign(`${id} is told to time out now`);
     case "preVotesWon":
-      return candidate("has a majority of pre-votes");
+      return candidate(`${id} has a majority of pre-votes`);
     case "timeoutNow":
-      return candidate("skips the pre-vote, as asked");
+      return candidate(
+        `${id} ${deciding.hasPreVotes ? "skips the pre-vote" : "times out"}, as asked`,
+      );
     case "ownVoteDurable":
       return other("stores the new term and its own vote on disk");
     case "votesWon": {

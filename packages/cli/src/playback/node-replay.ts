@@ -114,7 +114,15 @@ export class NodeReplay {
   #deciding(core: RaftCore): Deciding {
     const { id, electionTicks } = this;
     const supporters = tallyOf(core)?.from ?? [];
-    return { id, electionTicks, view: core.view(), supporters, peer: String(this.#input.row[1]) };
+    const hasPreVotes = this.#replay?.config.plainElections !== true;
+    return {
+      id,
+      electionTicks,
+      hasPreVotes,
+      view: core.view(),
+      supporters,
+      peer: String(this.#input.row[1]),
+    };
   }
 
   /** Takes the state from the recorded effects. */

@@ -84,6 +84,7 @@ export function statusOf(
     format: null,
     newestFormat: null,
     isUpgradeHeld: false,
+    electionTimerMs: null,
     faultsAllowed: false,
     faults: [],
     ...changes,

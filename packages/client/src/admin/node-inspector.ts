@@ -80,6 +80,22 @@ export class NodeInspector {
   }
 
   /**
+   * Makes the node's election timer expire now. Fails with `faultsNotAllowed` unless the node runs
+   * with `--allow-faults`, and with `invalid` if it leads or may not campaign.
+   */
+  expireTimer(): Promise<void> {
+    return orRejected(() =>
+      this.#ask(
+        callRequest("ExpireTimer", {
+          verb: "early timeout",
+          fields: () => ({}),
+          read: () => undefined,
+        }),
+      ),
+    );
+  }
+
+  /**
    * Injects `fault` for `ttlMs`. A `ttlMs` of 0 clears that fault, and a null `fault` clears all.
    * Fails with `faultsNotAllowed` unless the node runs with `--allow-faults`. Faults do not survive
    * a restart.

@@ -11,6 +11,7 @@ import type {
   ChangeOptions,
   ConfigurationTarget,
   DeferredEnvelope,
+  ExpiryResult,
   LiveView,
   Output,
   PersistBatch,
@@ -152,7 +153,9 @@ export class RaftDriver<Result> {
       },
       tick: () => this.#tick(),
       sleep: {
-        quietTicks: () => (this.#needsTicks() ? 0 : this.#core.quietTicks),
+        // People watch the timer of plain elections, and it would stand still during a sleep.
+        quietTicks: () =>
+          config.plainElections === true || this.#needsTicks() ? 0 : this.#core.quietTicks,
         pass: (count) => {
           this.#tickCount += count;
           this.#core.passQuietTicks(count);
@@ -359,6 +362,14 @@ export class RaftDriver<Result> {
     } else {
       done({ kind: "failed", code: "transferFailed", leaderId, reason: result.reason });
     }
+  }
+
+  /** See {@link RaftCore.expireTimer}. */
+  expireTimer(): ExpiryResult {
+    if (this.#stopping) return "mayNotCampaign";
+    this.#wake();
+    this.#scheduleStep();
+    return this.#core.expireTimer();
   }
 
   /** Steps down, and never campaigns again. Call it after {@link RaftDriver.start}. */

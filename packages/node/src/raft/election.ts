@@ -4,18 +4,30 @@ import type { Transition } from "./observer.ts";
 import { allVoters, hasQuorum, isVoter } from "./quorum.ts";
 import type { RaftState } from "./raft-state.ts";
 import { abortReads, becomeFollower, becomeLeader, resetElectionTimer } from "./raft-state.ts";
+import { hearsLeader } from "./request-vote.ts";
 
 /**
  * Elections with short timeouts after the leader's process exits, before the usual timeouts apply.
  */
 const HURRIED_ELECTIONS = 3;
 
-/** One tick of a non-leader: it starts a pre-vote when the election timer expires. */
+/** One tick of a non-leader: it campaigns when the election timer expires. */
 export function tickElection(state: RaftState): void {
   state.electionElapsedTicks += 1;
   state.leaderSilenceTicks += 1;
   if (state.electionElapsedTicks < state.electionTimeoutTicks) return;
-  startPreVote(state, "timerExpired");
+  campaign(state, "timerExpired");
+}
+
+export type ExpiryResult = "expired" | "isLeader" | "mayNotCampaign" | "leaseMayRun";
+
+/** Ends the election timeout early. Only a lease depends on timing for its safety (Raft §5.6). */
+export function expireTimer(state: RaftState): ExpiryResult {
+  if (state.role === "leader") return "isLeader";
+  if (!state.mayCampaign) return "mayNotCampaign";
+  if (state.config.leaseReads && hearsLeader(state)) return "leaseMayRun";
+  campaign(state, "timerForced");
+  return "expired";
 }
 
 /**
@@ -30,17 +42,20 @@ export function excuseLeader(state: RaftState, peer: NodeId): void {
   state.electionElapsedTicks = Math.max(0, state.electionElapsedTicks - 1);
 }
 
-/**
- * Checks whether an election could be won, without disrupting the cluster (Diss. §9.6). Only a
- * server that {@link RaftState.mayCampaign | may campaign} does so.
- */
-function startPreVote(state: RaftState, reason: Transition): void {
+/** Begins a campaign, if this server {@link RaftState.mayCampaign | may}. */
+function campaign(state: RaftState, reason: Transition): void {
   if (state.hurriedElections > 0) state.hurriedElections -= 1;
   if (!state.mayCampaign) {
     becomeFollower(state, null);
     resetElectionTimer(state);
     return;
   }
+  if (state.config.plainElections === true) startElection(state, reason);
+  else startPreVote(state, reason);
+}
+
+/** Checks whether an election could be won, without disrupting the cluster (Diss. §9.6). */
+function startPreVote(state: RaftState, reason: Transition): void {
   state.observer?.changes(reason);
   abortReads(state);
   state.role = "preCandidate";
@@ -70,9 +85,10 @@ export function handlePreVoteReply(state: RaftState, from: NodeId, reply: PreVot
  * Increments `currentTerm`, votes for itself and requests votes (Raft §5.2). The requests are sent,
  * and its own vote counts, once that vote is durable.
  */
-function startElection(state: RaftState, isTransfer: boolean): void {
+function startElection(state: RaftState, reason: Transition): void {
   assert(state.mayCampaign, "a server that may not campaign started an election");
-  state.observer?.changes(isTransfer ? "timeoutNow" : "preVotesWon");
+  state.observer?.changes(reason);
+  const isTransfer = reason === "timeoutNow";
   abortReads(state);
   state.currentTerm += 1;
   state.votedFor = state.nodeId;
@@ -119,7 +135,7 @@ export function countOwnVote(state: RaftState): void {
 /** Leadership transfer: campaigns at once, without PreVote (Diss. §3.10). */
 export function handleTimeoutNow(state: RaftState, from: NodeId, message: TimeoutNow): void {
   if (message.leaderId !== from || !state.mayCampaign) return;
-  startElection(state, true);
+  startElection(state, "timeoutNow");
 }
 
 /**
@@ -153,8 +169,6 @@ export function hurryElection(state: RaftState, peer: NodeId): void {
  */
 function askAtOnce(state: RaftState): void {
   startPreVote(state, "firstInOrder");
-  // This early try is not one of the hurried elections.
-  state.hurriedElections = HURRIED_ELECTIONS;
   if (state.role === "preCandidate") state.electionTimeoutTicks = 1;
 }
 
@@ -174,7 +188,7 @@ function countVote(state: RaftState, from: NodeId, granted: boolean): void {
 function decidePreVote(state: RaftState): void {
   if (hasQuorum(state.configuration, (id) => state.votes.get(id) === true)) {
     // Its disk may have stalled since it sent the requests.
-    if (state.mayCampaign) startElection(state, false);
+    if (state.mayCampaign) startElection(state, "preVotesWon");
     else stopCampaign(state, "mayNotCampaign");
   } else if (isLost(state)) {
     stopCampaign(state, "preVotesLost");

@@ -31,3 +31,4 @@ export { allMembers, allVoters, hasQuorum, isVoter, majorityOf, quorumReached } 
 export { isAsUpToDate } from "./raft-log.ts";
 export { addWaiting } from "./outbox.ts";
 export type { CoreImage } from "./core-image.ts";
+export type { ExpiryResult } from "./election.ts";

@@ -10,6 +10,8 @@ export type Transition =
   | "timerShortened"
   | "firstInOrder"
   | "timerExpired"
+  /** Someone asked for the timer to expire early. */
+  | "timerForced"
   | "preVotesWon"
   | "preVotesLost"
   | "mayNotCampaign"

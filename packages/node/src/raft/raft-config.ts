@@ -28,6 +28,12 @@ export interface RaftConfig {
    * if they know that it has failed. All members must agree on this setting.
    */
   readonly leaseReads: boolean;
+  /**
+   * Elections as in Figure 2 of the paper: no pre-votes, a failure is noticed by silence alone, and
+   * any voter's later term deposes the leader. As safe, but a voter that was cut off causes an
+   * election when it returns.
+   */
+  readonly plainElections?: boolean;
   /** Bytes of committed entries handed out for applying at a time; one entry always fits. */
   readonly applyMaxBytes: number;
 }

@@ -15,7 +15,15 @@ import type {
 import { dispatch } from "./dispatch.ts";
 import type { ConfigurationCodec } from "./configuration-log.ts";
 import { type CoreImage, imageOf, loadImage } from "./core-image.ts";
-import { countOwnVote, excuseLeader, hurryElection, tickElection, withdraw } from "./election.ts";
+import type { ExpiryResult } from "./election.ts";
+import {
+  countOwnVote,
+  excuseLeader,
+  expireTimer,
+  hurryElection,
+  tickElection,
+  withdraw,
+} from "./election.ts";
 import { acknowledgeChunk, compactLog, installSnapshot } from "./install-snapshot.ts";
 import { advanceCommitIndex, excuseFollower, loseFollower, tickLeader } from "./leader.ts";
 import type { TransferResult } from "./leadership-transfer.ts";
@@ -38,7 +46,7 @@ import { adoptTerm, RaftState } from "./raft-state.ts";
 import type { Random } from "./random.ts";
 import { refuseReadIndex, requestRead, startReadRound, tickForwardedReads } from "./read-index.ts";
 import { replicate } from "./replication.ts";
-import { hearsLeader } from "./request-vote.ts";
+import { ignoresCandidate } from "./request-vote.ts";
 
 export type { TransferResult } from "./leadership-transfer.ts";
 
@@ -252,6 +260,7 @@ export class RaftCore implements LiveView {
   /** The process of `peer` has ended: its connection broke and a new one was refused. */
   peerDown(peer: NodeId): void {
     const state = this.#state;
+    if (state.config.plainElections === true) return;
     if (state.leader === null) hurryElection(state, peer);
     else loseFollower(state, state.leader, peer);
   }
@@ -264,6 +273,11 @@ export class RaftCore implements LiveView {
     const state = this.#state;
     if (state.leader === null) excuseLeader(state, peer);
     else excuseFollower(state, state.leader, peer);
+  }
+
+  /** Acts as if the election timer expired now, or returns why it cannot. */
+  expireTimer(): ExpiryResult {
+    return expireTimer(this.#state);
   }
 
   /** This server's data is out of date: it steps down, and never campaigns again. */
@@ -443,9 +457,7 @@ export class RaftCore implements LiveView {
       return false;
     }
     if (message.term === state.currentTerm) return true;
-    // While the leader is heard from, a vote request that it did not initiate is ignored (Diss.
-    // §4.2.3).
-    if (message.type === "RequestVote" && !message.leadershipTransfer && hearsLeader(state)) {
+    if (message.type === "RequestVote" && ignoresCandidate(state, from, message)) {
       state.observer?.refuses("hearsLeader", true);
       return false;
     }

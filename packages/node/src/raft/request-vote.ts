@@ -1,5 +1,6 @@
 import type { NodeId, PreVote, RequestVote } from "@quorate/wire";
 import type { Refusal } from "./observer.ts";
+import { isVoter } from "./quorum.ts";
 import { isAsUpToDate } from "./raft-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, resetElectionTimer } from "./raft-state.ts";
@@ -13,6 +14,17 @@ export function hearsLeader(state: RaftState): boolean {
   // With leases this holds for the whole timeout, even if the leader is no longer known.
   const isLoyal = state.leaderId !== null || state.config.leaseReads;
   return isLoyal && state.leaderSilenceTicks < state.config.electionTicks;
+}
+
+/**
+ * Whether a request from a later term is ignored for the sake of the current leader (Diss. §4.2.3).
+ * Without pre-votes that would not save the leader from a voter, whose next reply carries the term.
+ * It still keeps out removed servers, and leases rely on it.
+ */
+export function ignoresCandidate(state: RaftState, from: NodeId, request: RequestVote): boolean {
+  if (request.leadershipTransfer || !hearsLeader(state)) return false;
+  const { plainElections = false, leaseReads } = state.config;
+  return !plainElections || leaseReads || !isVoter(state.configuration, from);
 }
 
 /** Replies as it would to a RequestVote, without changing any state (Diss. §9.6). */

@@ -77,6 +77,7 @@ export function statusOf(node: Parts, measured: Measured): NodeStatus {
     members: memberStatuses(node, view),
     peers: peerStatuses(node, view, snapshots),
     electionTimerLeft: electionTimerLeft(view),
+    electionTimerMs: null,
     configurationIndex: view.configurationIndex,
     snapshotIndex: snapshots.index,
     snapshotBytes: snapshots.bytes,

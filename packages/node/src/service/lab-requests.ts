@@ -1,6 +1,7 @@
 import type {
   AimFaultRequest,
   ClientReply,
+  ExpireTimerRequest,
   MeasureRequest,
   ReadLogRequest,
   ReadTraceRequest,
@@ -20,6 +21,14 @@ const DECODED_MAX_BYTES = 4 * 1024 * 1024;
 const MEASURE_MAX_MS = 10_000;
 const MEASUREMENTS_MAX = 8;
 const PROBE_MS = 10;
+
+const NOT_EXPIRED = {
+  isLeader: "a leader has no election timer; choose a follower",
+  mayNotCampaign:
+    "only a voter with a working disk and an intact log can campaign; choose another node",
+  leaseMayRun:
+    "with lease reads, a node must wait out its election timeout; stop the leader instead",
+} as const;
 
 /** Serves the requests that inspect this node or inject a fault into it. */
 export class LabRequests implements DriverObserver {
@@ -44,6 +53,13 @@ export class LabRequests implements DriverObserver {
     if (faults === null) return { code: "faultsNotAllowed" };
     const message = faults.aim(fault, ttlMs);
     return message === null ? { type: "AimFaultReply", requestId } : { code: "invalid", message };
+  }
+
+  expireTimer({ requestId }: ExpireTimerRequest): Result {
+    if (this.#node.faults === null) return { code: "faultsNotAllowed" };
+    const result = this.#node.driver.expireTimer();
+    if (result === "expired") return { type: "ExpireTimerReply", requestId };
+    return { code: "invalid", message: NOT_EXPIRED[result] };
   }
 
   readLog({ requestId, lastIndex, count }: ReadLogRequest): Result {

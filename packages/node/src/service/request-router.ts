@@ -92,6 +92,7 @@ export class RequestRouter {
       this.#leases.timeToLive(request, done, this.#whenReadable(request, done, context)),
     Leases: (request, done, context) =>
       this.#leases.list(request, done, this.#whenReadable(request, done, context)),
+    ExpireTimer: (request, done) => done(this.#node.lab.expireTimer(request)),
     AimFault: (request, done) => done(this.#node.lab.aimFault(request)),
     ReadLog: (request, done) => done(this.#node.lab.readLog(request)),
     ReadTrace: (request, done) => done(this.#node.lab.readTrace(request)),

@@ -228,6 +228,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   ReadEntries: LARGE_READ,
 
   SetFaults: CONTROL,
+  ExpireTimer: CONTROL,
   AimFault: { ...CONTROL, auditDetail: ({ fault }) => fault?.kind ?? "remove all" },
   ReadLog: { ...LARGE_READ, audit: "folded", isSlow: true },
   ReadTrace: { ...LARGE_READ, audit: "folded", isSlow: true },

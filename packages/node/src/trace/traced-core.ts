@@ -5,6 +5,7 @@ import type {
   ChangeOptions,
   ChangeResult,
   ConfigurationTarget,
+  ExpiryResult,
   Output,
   PersistBatch,
   ProposeResult,
@@ -97,6 +98,12 @@ export class TracedCore extends RaftCore {
   override peerDelayed(peer: NodeId): void {
     this.#sink.cells.push("peerDelayed", peer, END);
     super.peerDelayed(peer);
+  }
+
+  override expireTimer(): ExpiryResult {
+    this.#sink.beforeInput?.();
+    this.#sink.cells.push("expireTimer", END);
+    return this.#result(super.expireTimer());
   }
 
   override withdraw(): void {

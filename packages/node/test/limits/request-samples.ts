@@ -52,6 +52,7 @@ export const SAMPLES: {
     dryRun: true,
   },
   SetFaults: { rules: [LINE], ttlMs: 1 },
+  ExpireTimer: {},
   AimFault: { fault: { kind: "link", ...LINE, jitterMs: 0 }, ttlMs: 1 },
   ReadLog: { lastIndex: 1, count: 1 },
   ReadTrace: { bootId: "b", position: 1 },

@@ -44,6 +44,7 @@ export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, read
   FinishUpgrade: ["operator"],
   ChangeMembers: ["operator"],
   SetFaults: ["faults"],
+  ExpireTimer: ["faults"],
   AimFault: ["faults"],
   Apply: ["application"],
   OpenBackup: ["backup"],

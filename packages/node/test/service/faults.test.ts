@@ -80,3 +80,19 @@ test("SetFaults: rules that cannot be meant are refused as a whole", async (t) =
   const reply = await client.ask({ type: "SetFaults", rules: [], ttlMs: 0 });
   assert.equal(reply.type === "SetFaultsReply" && reply.ttlMs, 0);
 });
+
+test("ExpireTimer: needs --allow-faults, starts a campaign, and is refused by a leader", async (t) => {
+  for (const allowFaults of [false, true]) {
+    const [config] = await localConfigs(t, 1);
+    assert.ok(config !== undefined);
+    const server = await startOne(t, { ...config, allowFaults, electionTimeoutMs: 60_000 });
+    const client = new QuorateClient({ endpoints: [server.listenAddress] });
+    t.after(() => client.close());
+    const node = client.inspect(server.listenAddress);
+    if (allowFaults) {
+      await node.expireTimer();
+      await leaderOf([server]);
+    }
+    await assert.rejects(node.expireTimer(), refusedAs(allowFaults ? "invalid" : "faultsNotAllowed"));
+  }
+});

@@ -1,6 +1,6 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
-import { hasQuorum } from "@quorate/node/internal/raft/index";
+import { hasQuorum, isVoter } from "@quorate/node/internal/raft/index";
 import { dueBytes } from "@quorate/node/internal/driver/snapshot-taker";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
@@ -85,7 +85,8 @@ export async function stallLeader(cluster: SimCluster): Promise<void> {
 /**
  * No Disruption (Diss. §4.2.3, §9.6): in a calm cluster, one server after another is cut off and
  * rejoins, including removed ones. The leader keeps its quorum throughout, so it must keep its
- * term. Skipped with clock drift, which makes timeouts unreliable.
+ * term. Skipped with clock drift, which makes timeouts unreliable. With plain elections, only
+ * servers that are not voters are harmless.
  */
 export async function disturb(
   cluster: SimCluster,
@@ -100,8 +101,13 @@ export async function disturb(
   const leader = cluster.leader();
   const before = leader?.view() ?? null;
   if (leader === null || before === null) return;
+  const mayDisrupt = ({ id }: SimNode): boolean =>
+    plan.raft.plainElections === true && isVoter(before.configuration, id);
   const spare = cluster.nodes.filter(
-    (node) => node !== leader && hasQuorum(before.configuration, (id) => id !== node.id),
+    (node) =>
+      node !== leader &&
+      !mayDisrupt(node) &&
+      hasQuorum(before.configuration, (id) => id !== node.id),
   );
   for (const node of random.shuffle(spare).slice(0, DISTURBANCES)) {
     const isPaused = random.chance(0.3);

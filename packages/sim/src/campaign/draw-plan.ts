@@ -12,7 +12,7 @@ import type { StreamFaults } from "../network/stream-faults.ts";
 import type { NetworkFaults } from "../network/sim-network.ts";
 import type { DiskSpeed } from "../disk/sim-storage.ts";
 import type { Fabric, Fault, SimulationPlan, StoreSettings } from "./simulation-plan.ts";
-import { COMMON_FAULTS, nodeNames, STREAM_FAULTS } from "./simulation-plan.ts";
+import { COMMON_FAULTS, ELECTION_FAULTS, nodeNames, STREAM_FAULTS } from "./simulation-plan.ts";
 import { NOT_ON_THIN_LINKS, thinPlanOf } from "./thin-plan.ts";
 
 const SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
@@ -55,6 +55,14 @@ const STREAMS_SHARE = 1 / 12;
 /** Share of the remaining plans that use thin links, and transfer megabytes. */
 const THIN_SHARE = 1 / 100;
 
+/** Share of plans that draw from {@link ELECTION_FAULTS}. */
+const ELECTION_FAULTS_SHARE = 1 / 5;
+
+function drawElectionFaults(random: SeededRandom, without: readonly Fault[]): Iterable<Fault> {
+  if (!random.chance(ELECTION_FAULTS_SHARE)) return [];
+  return new FaultPicker(random, ELECTION_FAULTS, without).faults;
+}
+
 function drawFabric(random: SeededRandom): Fabric {
   if (random.chance(STREAMS_SHARE)) return "streams";
   return random.chance(THIN_SHARE) ? "thin" : "messages";
@@ -77,7 +85,11 @@ export function drawPlan(
   const streamRandom = random.fork("streams");
   const streamPicker = new FaultPicker(streamRandom, STREAM_FAULTS, without);
   const isOfStreams = fabric === "streams";
-  const faults = new Set([...picker.faults, ...(isOfStreams ? streamPicker.faults : [])]);
+  const faults = new Set([
+    ...picker.faults,
+    ...(isOfStreams ? streamPicker.faults : []),
+    ...drawElectionFaults(random.fork("elections"), without),
+  ]);
   const heartbeatTicks = random.between(1, 3);
   return {
     configuration: configurationOf({ voters: nodeNames(random.pick(SIZES)) }),
@@ -92,6 +104,7 @@ export function drawPlan(
       applyMaxBytes: random.pick([1, 200, 1024 * 1024]),
       trailingEntries: random.pick([1, 10, 100]),
       leaseReads: random.chance(0.25),
+      plainElections: faults.has("plainElections"),
     },
     faults,
     network: drawNetwork(random, picker),

@@ -38,6 +38,7 @@ export class FaultInjector {
       ["bridge", () => this.#bridge()],
       ["isolateLeader", () => this.#isolateLeader()],
       ["transfer", () => this.#transfer()],
+      ["earlyTimeout", () => this.#someNodes().forEach((node) => node.expireTimer())],
     ];
     const machineActs: readonly (readonly [Fault, () => void])[] = [
       ["diskFull", () => this.#fillDisks()],

@@ -53,8 +53,11 @@ export const STREAM_FAULTS = [
   "strangers",
 ] as const;
 
-export type Fault = (typeof COMMON_FAULTS)[number] | (typeof STREAM_FAULTS)[number];
-export const FAULTS: readonly Fault[] = [...COMMON_FAULTS, ...STREAM_FAULTS];
+/** Faults of a few runs. Plain elections count as a fault, since they disrupt leaders. */
+export const ELECTION_FAULTS = ["plainElections", "earlyTimeout"] as const;
+
+export type Fault = (typeof COMMON_FAULTS | typeof STREAM_FAULTS | typeof ELECTION_FAULTS)[number];
+export const FAULTS: readonly Fault[] = [...COMMON_FAULTS, ...STREAM_FAULTS, ...ELECTION_FAULTS];
 
 /** What carries the messages of a run. `thin`: streams over links of limited bandwidth. */
 export type Fabric = "messages" | "streams" | "thin";

@@ -8,12 +8,14 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 import { THIN_LINK_SHAPES } from "./simulation-plan.ts";
 
 /**
- * Clock faults cause elections by themselves, a damaged snapshot is legitimately sent twice, and
+ * Clock and election faults cause elections by themselves, a damaged snapshot is legitimately sent twice, and
  * megabytes in tiny reads take too long to simulate.
  */
 export const NOT_ON_THIN_LINKS: readonly Fault[] = [
   "clockDrift",
   "clockJump",
+  "earlyTimeout",
+  "plainElections",
   "oddRead",
   "slowReader",
   "smallWindow",

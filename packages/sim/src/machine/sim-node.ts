@@ -437,6 +437,13 @@ export class SimNode {
     life?.process.deliver(() => life.driver.transferLeadership(target, answer));
   }
 
+  expireTimer(): void {
+    const life = this.#listening;
+    life?.process.deliver(() => {
+      if (life.driver.expireTimer() === "expired") this.#world.coverage.add("earlyTimeouts");
+    });
+  }
+
   get #listening(): SimLife | null {
     return this.#life?.isReady === true ? this.#life : null;
   }

@@ -68,6 +68,7 @@ export const CONTROL_REQUESTS: {
     staysLearner: random.chance(0.5),
   }),
   SetFaults: (random) => ({ rules: some(random, 2, () => link(random)), ttlMs: count(random) }),
+  ExpireTimer: () => ({}),
   AimFault: (random) => ({ fault: orNull(random, aimedFault(random)), ttlMs: count(random) }),
   Found: (random) => ({
     step: weighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),

@@ -149,6 +149,8 @@ const STATUS = t.map("status", {
   peers: t.list<PeerStatus>(PEER),
   /** Remaining fraction of the election timeout, from 0 to 1. Null on a leader. */
   electionTimerLeft: t.nullable(t.fraction),
+  /** The randomly drawn timeout of which that is a fraction. Only a slow cluster reports it. */
+  electionTimerMs: t.defaulted(t.nullable(t.number), null),
   electionTimeoutMs: t.number,
   heartbeatIntervalMs: t.number,
   clientConnections: t.integer,

@@ -45,6 +45,7 @@ function give(core: RaftCore, [kind, first, ...rest]: Row): unknown {
   switch (kind) {
     case "tick":
     case "readIndex":
+    case "expireTimer":
     case "withdraw":
     case "hasOutput":
     case "takeOutput":

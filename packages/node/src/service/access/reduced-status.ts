@@ -74,6 +74,7 @@ const HIDDEN = {
   keyCount: 0,
   peers: [],
   electionTimerLeft: null,
+  electionTimerMs: null,
   clientConnections: 0,
   subscribers: 0,
   writesApplied: 0,

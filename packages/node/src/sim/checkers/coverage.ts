@@ -24,6 +24,7 @@ export const COVERAGE_MARKS = [
   "replays",
   "slowSyncs",
   "peerDownNotices",
+  "earlyTimeouts",
   "transfersMoved",
   "evenSizedClusters",
   "snapshotsTaken",

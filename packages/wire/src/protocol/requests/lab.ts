@@ -45,6 +45,15 @@ export const AimFault = define(
 export type AimFaultRequest = RequestOf<typeof AimFault>;
 export type AimFaultReply = ReplyOf<typeof AimFault>;
 
+/** Makes the node's election timer expire now. The node must have been started with `--allow-faults`. */
+export const ExpireTimer = define(
+  { answeredBy: "anyNode", permission: "faults", effect: "write", level: 1 },
+  message("ExpireTimer", 0x5e, {}),
+  message("ExpireTimerReply", 0x6e, {}),
+);
+export type ExpireTimerRequest = RequestOf<typeof ExpireTimer>;
+export type ExpireTimerReply = ReplyOf<typeof ExpireTimer>;
+
 /** A human-readable description of an entry. */
 export interface DescribedEntry extends t.Of<typeof ENTRY> {}
 const ENTRY = t.map("described entry", {

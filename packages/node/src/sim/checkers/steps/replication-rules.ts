@@ -150,7 +150,8 @@ export function isOfEarlierRequest({ success, conflictIndex }: AppendEntriesRepl
 }
 
 /** When a follower's process exits, the leader probes again and expects no replies in flight. */
-export function checkPeerDown({ node, before, after }: Step, id: NodeId): void {
+export function checkPeerDown({ node, config, before, after }: Step, id: NodeId): void {
+  if (config.plainElections === true) return;
   if (peerOf(before, id) === null || after.role !== "leader") return;
   const peer = peerOf(after, id);
   requireRule(

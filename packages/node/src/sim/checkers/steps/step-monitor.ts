@@ -191,7 +191,17 @@ export class StepMonitor {
     const transferLeadership = core.transferLeadership.bind(core);
     const readIndex = core.readIndex.bind(core);
     const withdraw = core.withdraw.bind(core);
+    const expireTimer = core.expireTimer.bind(core);
     return {
+      expireTimer: () => {
+        const { node, config } = this.#begin(OTHER);
+        const result = expireTimer();
+        requireRule(
+          result !== "expired" || !config.leaseReads || !this.isLoyal,
+          () => `${node} campaigns while a lease may rely on it`,
+        );
+        return result;
+      },
       withdraw: () => {
         this.#begin(OTHER);
         this.#isWithdrawn = true;

@@ -6,8 +6,8 @@ import type { Step, StepBegun, StepWorld } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
- * The expected reply to RequestVote (Raft Figure 2, §5.2, §5.4.1). The voter's configuration is
- * irrelevant, since it may have been promoted without knowing. Null if the request is ignored (§6).
+ * The expected reply to RequestVote (Raft Figure 2, §5.2, §5.4.1). The voter's configuration does
+ * not matter for its own right to vote, since it may have been promoted without knowing. Null if the request is ignored (§6).
  */
 export function expectedVote(
   { before, config }: StepBegun,
@@ -18,7 +18,9 @@ export function expectedVote(
   const { currentTerm, votedFor } = before;
   const isLater = request.term > currentTerm;
   const isBound = !request.leadershipTransfer && isLoyal(before, config, silentTicks);
-  if (isLater && isBound) return null;
+  const isOpen =
+    config.plainElections === true && !config.leaseReads && isVoter(before.configuration, from);
+  if (isLater && isBound && !isOpen) return null;
   // With lease reads, the promise also holds in a term that was learned another way (§6.4.1).
   const isPromised = config.leaseReads && isBound;
   const isFree = isLater || votedFor === request.candidateId || (votedFor === null && !isPromised);
