@@ -1,9 +1,12 @@
 import type { NodeId } from "@quorate/wire";
 import type { LinkCut } from "../cluster/health/link-cuts.ts";
 import { causalOrder, type Ordered } from "./causal-order.ts";
+import { alikeInElection } from "./election-folds.ts";
 import type { Episode, Step } from "./episode.ts";
 import { nodesOf, stepsOf } from "./episode-steps.ts";
+import { foldSteps, withoutDeadEnds } from "./folded-steps.ts";
 import { electionClause, messageStep, type Passage } from "./message-wording.ts";
+import { withFoldedPreVotes } from "./pre-vote-rounds.ts";
 import { isExchange, isTurn, type TraceEvent, type Traces } from "./trace-event.ts";
 import { Coverage } from "./trace-gaps.ts";
 
@@ -55,7 +58,7 @@ export function electionEpisode(
   const order = withoutAftermath(withoutPrelude(all), election);
   if (!order.some(({ event }) => isCampaign(event))) return null;
   const coverage = new Coverage(traces, "election", order, shifts);
-  const steps = stepsOf(order, coverage.bystanders(), (ordered) =>
+  const told = stepsOf(order, coverage.bystanders(), (ordered) =>
     ordered.event.fact.kind === "turn"
       ? [{ sentence: ordered.event.fact.sentence, message: null }]
       : messageStep(
@@ -65,7 +68,9 @@ export function electionEpisode(
             isRepetition(passage, ordered, order, coverage) ? null : electionClause(passage),
           cuts,
         ),
-  );
+  ).map((one) => ({ ...one, alike: alikeInElection(one.ordered) }));
+  const steps = told.map(({ step }) => step);
+  const fewer = withFoldedPreVotes(order, withoutDeadEnds(told, coverage));
   const nodes = nodesOf(order);
   return {
     kind: "election",
@@ -73,6 +78,7 @@ export function electionEpisode(
     atMs: order.find(({ event }) => isTurn(event, "won"))?.atMs ?? order[0]?.atMs ?? 0,
     nodes,
     steps: shortened(steps),
+    foldedSteps: shortened(foldSteps(order, fewer, steps[0]?.statesBefore)),
     gaps: coverage.gapsOf(nodes),
   };
 }
@@ -165,7 +171,7 @@ function shortened(steps: readonly Step[]): readonly Step[] {
   const sentence = `The next ${omitted.length} steps of this long election are left out.`;
   return [
     ...steps.slice(0, FIRST_STEPS),
-    { ...last, sentence, message: null },
+    { ...last, sentence, message: null, messages: [] },
     ...steps.slice(-LAST_STEPS),
   ];
 }

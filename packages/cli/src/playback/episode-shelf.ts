@@ -210,6 +210,11 @@ export class Outages {
       const isThen = fromMs <= atMs + SLACK_MS && toMs >= (isLost ? episode.atMs : atMs);
       if (isThen && (isLost || !tookPart)) absences.set(id, absence);
     }
-    return { ...episode, absences };
+    // Whoever has killed a node needs no warning that its trace went with it.
+    const killed = this.#outages.filter(
+      ({ absence, toMs }) => absence.condition === "killed" && toMs >= episode.atMs,
+    );
+    const gaps = episode.gaps.filter(({ nodeId }) => killed.every(({ id }) => id !== nodeId));
+    return { ...episode, absences, gaps };
   }
 }

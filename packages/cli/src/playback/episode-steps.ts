@@ -1,20 +1,45 @@
 import type { NodeId } from "@quorate/wire";
+import { listed } from "../output/listed.ts";
 import type { Ordered } from "./causal-order.ts";
 import type { NodeSnapshot, Step } from "./episode.ts";
 import { isExchange } from "./trace-event.ts";
 
 /** What a step says. */
-export type Wording = Pick<Step, "sentence" | "message">;
+export type Wording = Pick<Step, "sentence" | "message"> & Pick<Told, "alike">;
+
+/** A step, with the event that it tells of. */
+export interface Told {
+  readonly ordered: Ordered;
+  readonly step: Step;
+  readonly alike?: Alike | undefined;
+}
+
+/** Steps of the same `kind` differ only in one node, and can be folded into one. */
+export interface Alike {
+  readonly kind: string;
+  readonly nodeId: NodeId;
+  /** What two or more of them say, if this one is the last. */
+  readonly clause: (all: readonly Told[]) => string;
+}
+
+/** For steps that are alike if they have the same `clause`. */
+export function alikeBy(nodeId: NodeId, clause: (names: string) => string): Alike {
+  return { kind: clause(""), nodeId, clause: (all) => clause(namesOf(all)) };
+}
+
+export function namesOf(all: readonly Told[]): string {
+  return listed(all.flatMap(({ alike }) => alike?.nodeId ?? []).sort());
+}
 
 /** One step for each event that `word` has a sentence for. The others only advance the states. */
 export function stepsOf(
   order: readonly Ordered[],
   bystanders: ReadonlyMap<NodeId, NodeSnapshot>,
   word: (ordered: Ordered) => readonly Wording[],
-): Step[] {
+): Told[] {
   const states = new Map(bystanders);
   for (const { event } of order.toReversed()) states.set(event.nodeId, event.before);
-  const steps: Step[] = [];
+  const steps: Told[] = [];
   const down = new Set<NodeId>();
   let startMs: number | undefined;
   for (const ordered of order) {
@@ -24,18 +49,19 @@ export function stepsOf(
     down.delete(nodeId);
     if (fact.kind === "receive") down.delete(fact.peer);
     if (fact.kind === "turn" && fact.lost !== undefined) down.add(fact.lost);
-    for (const wording of word(ordered)) {
+    for (const { alike, ...wording } of word(ordered)) {
       startMs ??= ordered.atMs;
       const offsetMs = Math.round(ordered.atMs - startMs);
       const first = steps.length === 0 ? opening : {};
-      steps.push({
+      const step = {
         ...wording,
         ...first,
         nodeId,
         offsetMs,
         states: new Map(states),
         down: [...down],
-      });
+      };
+      steps.push({ ordered, step, alike });
     }
   }
   return steps;

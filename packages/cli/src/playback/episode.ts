@@ -21,6 +21,10 @@ export interface Episode {
   readonly nodes: readonly NodeId[];
   /** Never empty. */
   readonly steps: readonly Step[];
+  /** The same in fewer steps: one for a broadcast or a round of pre-votes, none for a dead node. */
+  readonly foldedSteps?: readonly Step[];
+  /** If `steps` are the folded ones: the episode with all steps. */
+  readonly unfolded?: Episode;
   readonly gaps: readonly Gap[];
   /** The nodes that the dashboard saw to be unavailable at the time. */
   readonly absences?: ReadonlyMap<NodeId, Absence>;
@@ -49,6 +53,8 @@ export interface Step {
   /** Since the first step, as far as the traces tell. It never decreases. */
   readonly offsetMs: number | null;
   readonly message: StepMessage | null;
+  /** All messages of a folded step, of which `message` is the first. */
+  readonly messages?: readonly StepMessage[];
   /** After the step. A node without a trace is absent. */
   readonly states: ReadonlyMap<NodeId, NodeSnapshot>;
   /** Only on the first step: the states before it. */
@@ -74,4 +80,8 @@ export interface NodeSnapshot {
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly isVoter: boolean;
+}
+
+export function messagesOf({ message, messages }: Step): readonly StepMessage[] {
+  return messages ?? (message === null ? [] : [message]);
 }

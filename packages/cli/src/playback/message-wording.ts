@@ -1,5 +1,6 @@
 import type { NodeId, PreVoteReply, RequestVoteReply } from "@quorate/wire";
 import type { LinkCut } from "../cluster/health/link-cuts.ts";
+import { listed } from "../output/listed.ts";
 import type { Ordered } from "./causal-order.ts";
 import type { StepMessage } from "./episode.ts";
 import type { Wording } from "./episode-steps.ts";
@@ -19,24 +20,32 @@ export interface Passage {
   readonly receipt: TraceEvent<Exchanged> | null;
 }
 
+/** Null if the event is not a message. */
+export function passageOf({ event, partner }: Ordered): Passage | null {
+  if (!isExchange(event)) return null;
+  const other = partner !== null && isExchange(partner.event) ? partner.event : null;
+  const [send, receipt] = event.fact.kind === "send" ? [event, other] : [other, event];
+  return { ...endsOf(event), message: event.fact.message, send, receipt };
+}
+
 /**
  * The step for a message: at its receipt, or at its send if no trace shows it arriving.
  *
  * @param clauseOf - what the message says, and what its recipient made of it
  */
 export function messageStep(
-  { event, partner, atMs }: Ordered,
+  ordered: Ordered,
   coverage: Coverage,
   clauseOf: (passage: Passage) => string | null,
   cuts: readonly LinkCut[] = [],
 ): Wording[] {
-  if (!isExchange(event)) return [];
+  const { event, partner, atMs } = ordered;
+  const passage = passageOf(ordered);
+  if (passage === null || !isExchange(event)) return [];
   const { kind, message, isPeerDown } = event.fact;
   if (kind === "send" && partner !== null) return [];
-  const { from, to } = endsOf(event);
-  const other = partner !== null && isExchange(partner.event) ? partner.event : null;
-  const [send, receipt] = kind === "send" ? [event, null] : [other, event];
-  const clause = clauseOf({ from, to, message, send, receipt });
+  const { from, to, receipt } = passage;
+  const clause = clauseOf(passage);
   if (clause === null) return [];
   const drawn = { from, to, label: labelOf(message), verdict: verdictOf(message) };
   if (receipt !== null) return [{ sentence: `${clause}.`, message: drawn }];
@@ -100,7 +109,7 @@ export function electionClause(passage: Passage): string {
   }
 }
 
-function contentOf({ prevLogIndex, lastIndex }: Append): string {
+export function contentOf({ prevLogIndex, lastIndex }: Append): string {
   return lastIndex === prevLogIndex ? "a heartbeat" : entriesText(prevLogIndex + 1, lastIndex);
 }
 
@@ -122,38 +131,65 @@ function appendReplyClause(
     : `${rejects} its entry ${reply.prevLogIndex} is from another term, ${reply.conflictTerm}`;
 }
 
-function voteClause(passage: Passage, reply: PreVoteReply | RequestVoteReply): string {
-  const { from, to, send, receipt } = passage;
-  const isPreVote = reply.type === "PreVoteReply";
-  const what = isPreVote ? "pre-vote" : "vote";
-  if (!reply.voteGranted) {
-    const isAhead = isPreVote && reply.term >= reply.preVoteTerm;
-    const reason = send?.fact.reason ?? (isAhead ? `it is already in term ${reply.term}` : null);
-    const because = reason === null ? "" : ` because ${reason}`;
-    return `${from} refuses ${to} its ${what}${because}${changeOf(receipt)}`;
-  }
-  const grants = `${from} grants its ${what} to ${to}`;
-  if (receipt === null) return grants;
+type VoteReply = PreVoteReply | RequestVoteReply;
+
+/** What one node does, and what several do. */
+export type Predicate = readonly [singular: string, plural: string];
+
+/** "n1 and n2 move to term 3; n4 steps down". */
+export function byPredicate(nodes: readonly (readonly [NodeId, Predicate])[]): string {
+  return [...Map.groupBy(nodes, ([, [singular]]) => singular)]
+    .map(
+      ([singular, same]) =>
+        `${listed(same.map(([id]) => id).sort())} ${same[1]?.[1][1] ?? singular}`,
+    )
+    .join("; ");
+}
+
+function voteClause(passage: Passage, reply: VoteReply): string {
+  const { from, to, receipt } = passage;
+  const what = reply.type === "PreVoteReply" ? "pre-vote" : "vote";
+  if (reply.voteGranted) return `${from} grants its ${what} to ${to}${tallyOf(receipt, reply)}`;
+  const [refuses] = refusalOf(passage, reply, ` ${to} its ${what}`);
+  return `${from} ${refuses}${changeOf(receipt)}`;
+}
+
+export function refusalOf({ send }: Passage, reply: VoteReply, object: string): Predicate {
+  const isAhead = reply.type === "PreVoteReply" && reply.term >= reply.preVoteTerm;
+  const reason = send?.fact.reason ?? (isAhead ? `it is already in term ${reply.term}` : null);
+  return reason === null
+    ? [`refuses${object}`, `refuse${object}`]
+    : [`refuses${object} because ${reason}`, `refuse${object}, each because ${reason}`];
+}
+
+/** What a granted vote means to its recipient, as a relative clause. */
+export function tallyOf(receipt: TraceEvent | null, reply: VoteReply): string {
+  if (receipt === null) return "";
   const { role, term, votes } = receipt.after;
-  const isAwaited = isPreVote
-    ? role === "preCandidate" && term + 1 === reply.preVoteTerm
-    : role === "candidate" && term === reply.term;
+  const isAwaited =
+    reply.type === "PreVoteReply"
+      ? role === "preCandidate" && term + 1 === reply.preVoteTerm
+      : role === "candidate" && term === reply.term;
   if (isAwaited) {
-    if (votes === null) return grants;
-    return `${grants}, which now has ${votes.from.length} of the ${votes.needed} that it needs`;
+    if (votes === null) return "";
+    return `, which now has ${votes.from.length} of the ${votes.needed} that it needs`;
   }
-  return role === "leader"
-    ? `${grants}, which is already the leader`
-    : `${grants}, which is no longer waiting for it`;
+  return `, which is ${role === "leader" ? "already the leader" : "no longer waiting for it"}`;
 }
 
 /** How a message changed its recipient's role or term. */
+export function effectOf({ before, after }: TraceEvent): Predicate | null {
+  if (before.role !== "follower" && after.role === "follower") {
+    return before.role === "leader"
+      ? ["steps down", "step down"]
+      : ["ends its own campaign", "end their own campaigns"];
+  }
+  const { term } = after;
+  return before.term < term ? [`moves to term ${term}`, `move to term ${term}`] : null;
+}
+
 function changeOf(receipt: TraceEvent | null): string {
   if (receipt === null) return "";
-  const { nodeId, before, after } = receipt;
-  if (before.role !== "follower" && after.role === "follower") {
-    const verb = before.role === "leader" ? "steps down" : "ends its own campaign";
-    return `, and ${nodeId} ${verb}`;
-  }
-  return before.term < after.term ? `, and ${nodeId} moves to term ${after.term}` : "";
+  const effect = effectOf(receipt);
+  return effect === null ? "" : `, and ${receipt.nodeId} ${effect[0]}`;
 }

@@ -1,5 +1,6 @@
 import { printable, truncate } from "../dash/text/format.ts";
 import {
+  type Arrow,
   arrowText,
   type Lane,
   offsetText,
@@ -139,7 +140,7 @@ function badge(middle: number, top: number, state: NodeSnapshot, widthMax = Infi
 /** The sender's new role is drawn above its message, and the other nodes' below it. */
 function stepMarkup(
   layout: Layout,
-  { step, arrow, changes, lane }: SequenceStep,
+  { step, arrows, changes, lane }: SequenceStep,
   number: number,
   top: number,
 ): { readonly markup: string; readonly height: number } {
@@ -152,12 +153,12 @@ function stepMarkup(
     );
     if (shown.length > 0) y += SIZE.badge;
   };
-  addBadges(changes.filter((change) => change.lane === arrow?.from));
-  if (arrow !== null) {
+  addBadges(changes.filter((change) => change.lane === arrows[0]?.from));
+  for (const arrow of arrows) {
     parts.push(arrowMarkup(layout, arrow, y + SIZE.arrow - 9));
     y += SIZE.arrow;
   }
-  addBadges(changes.filter((change) => change.lane !== arrow?.from));
+  addBadges(changes.filter((change) => change.lane !== arrows[0]?.from));
   if (y === top && lane >= 0) {
     parts.push(`<circle cx="${laneX(layout, lane)}" cy="${top + 12}" r="4"/>`);
   }
@@ -174,7 +175,7 @@ function stepMarkup(
   };
 }
 
-function arrowMarkup(layout: Layout, arrow: NonNullable<SequenceStep["arrow"]>, y: number): string {
+function arrowMarkup(layout: Layout, arrow: Arrow, y: number): string {
   const [from, to] = [laneX(layout, arrow.from), laneX(layout, arrow.to)];
   const direction = Math.sign(to - from);
   const colour = VERDICT_COLOURS[arrow.verdict];

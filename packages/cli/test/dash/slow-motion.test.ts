@@ -8,6 +8,7 @@ import { frameLines } from "../../src/dash/screens/frame.ts";
 import { episodeScene } from "../../src/dash/slow-motion/episode-scene.ts";
 import type { Episode } from "../../src/playback/episode.ts";
 import { sequenceSection } from "../../src/recording/sequence-section.ts";
+import { failoverRecording, replayOf } from "../playback/recorded-failover.ts";
 import { afterFailover, driven } from "./driven.ts";
 import { ELECTION, withHostileText, WRITE } from "./sample-episodes.ts";
 import { NOON } from "./synthetic.ts";
@@ -143,4 +144,20 @@ test("the report draws a bounded number of elections and one write, with all tex
   );
   assert.doesNotMatch(sequenceSection([withHostileText(ELECTION)], NOON), /<script/u);
   assert.match(sequenceSection([], NOON), /no election.*no write/u);
+});
+
+test("u unfolds a replay and folds it again at the same step, also on the sequence page", async () => {
+  const { episodes } = await replayOf(failoverRecording());
+  const election = episodes.elections.at(-1) ?? assert.fail("no election");
+  const { after, dashboard } = withEpisodes([{ ...election, atMs: ELECTION.atMs }]);
+  const sentence = () => dashboard.ui.playback?.episode.steps[dashboard.ui.playback.step]?.sentence;
+  const count = election.steps.length;
+  for (const key of ["e", "6"]) {
+    const screen = await after(key, "down", "down", "down");
+    const before = sentence();
+    assert.match(screen, new RegExp(`u unfolds all ${count}`, "u"));
+    assert.match(await after("u"), new RegExp(`of ${count} · u folds`, "u"));
+    assert.equal(sentence(), before);
+    assert.equal(await after("u"), screen);
+  }
 });

@@ -6,8 +6,10 @@ import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
 import { sequenceOf } from "../../src/dash/slow-motion/sequence.ts";
 import { ClusterTraces } from "../../src/playback/cluster-traces.ts";
 import { electionEpisode, electionsIn } from "../../src/playback/election-episode.ts";
-import type { Episode } from "../../src/playback/episode.ts";
+import { type Episode, messagesOf as drawnIn } from "../../src/playback/episode.ts";
+import { folded } from "../../src/playback/folded-steps.ts";
 import type { Traces } from "../../src/playback/trace-event.ts";
+import { auditFolding } from "./folding-claims.ts";
 import { auditElection, transcript } from "./step-claims.ts";
 import { TracedCluster } from "./traced-cluster.ts";
 
@@ -51,6 +53,7 @@ test("in simulated elections, every step follows its cause and says what really 
     const ids = real.running.filter(() => seed % 7 !== 0 || real.random.chance(0.6));
     for (const episode of episodesOf(real.read(ids))) {
       assert.doesNotThrow(() => auditElection(real, episode), `seed ${seed}`);
+      auditFolding(episode);
       for (const id of real.cluster.ids.filter((one) => !ids.includes(one))) {
         assert.ok(episode.gaps.some(({ text }) => text === `${id}'s trace is missing.`));
         assert.ok(episode.steps.every(({ nodeId, states }) => nodeId !== id && !states.has(id)));
@@ -245,4 +248,22 @@ test("a lane starts with its node's role before the first step, and that step ch
     changes.map(({ state }) => state.role),
     ["preCandidate"],
   );
+});
+
+test("a failover among five nodes folds into a few steps, which leave the dead node out", () => {
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const real = new TracedCluster({ seed, size: 5 });
+    const leader = real.settle();
+    real.kill(leader);
+    real.settle();
+    const episode = folded(lastWon(real.read()));
+    const text = transcript(episode);
+    assert.ok(episode.steps.length <= 18, text);
+    assert.ok(
+      episode.steps.flatMap(drawnIn).every(({ to }) => to !== leader),
+      text,
+    );
+    assert.match(text, /would vote for it[^]*asks n\d, n\d and n\d for their votes[^]*commits/u);
+    assert.deepEqual(episode.gaps, []);
+  }
 });

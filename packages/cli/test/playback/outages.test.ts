@@ -15,7 +15,7 @@ function absenceOfN1(traced: string[]) {
   };
   outages.note(state as unknown as ClusterState, 1100);
   const step = { message: { from: "n1", to: "n2" }, states: new Map(traced.map((id) => [id, {}])) };
-  const episode = { atMs: 1000, wonAtMs: 1010, steps: [step] };
+  const episode = { atMs: 1000, wonAtMs: 1010, steps: [step], gaps: [] };
   return outages.addedTo(episode as unknown as Episode).absences?.get("n1");
 }
 
@@ -36,6 +36,8 @@ test("a killed leader is drawn as killed, even if it first dropped a connection 
   note("down", [], 1100);
   note("down", [{ id: "n1", killedAtMs: 1030 }], 1900);
   const episode = { atMs: 1002, wonAtMs: 1050, steps: [{ down: ["n1"], states: new Map() }] };
-  const { absences } = outages.addedTo(episode as unknown as Episode);
+  const missing = [{ nodeId: "n1" }, { nodeId: "n2" }];
+  const { absences, gaps } = outages.addedTo({ ...episode, gaps: missing } as unknown as Episode);
   assert.equal(absences?.get("n1")?.condition, "killed");
+  assert.deepEqual(gaps, [{ nodeId: "n2" }]);
 });

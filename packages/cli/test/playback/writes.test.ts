@@ -7,6 +7,7 @@ import type { Traces } from "../../src/playback/trace-event.ts";
 import { writeEpisode } from "../../src/playback/write-episode.ts";
 import { latestWrite } from "../../src/playback/write-events.ts";
 import { transcript } from "./step-claims.ts";
+import { auditFolding } from "./folding-claims.ts";
 import { TracedCluster } from "./traced-cluster.ts";
 
 function lastWrite(traces: Traces): Episode {
@@ -30,6 +31,7 @@ test("a write goes from the client through a majority's disks to its commit, wha
     const holders = /a majority has stored it: (.*)\./u.exec(text)?.[1]?.split(/, | and /u) ?? [];
     assert.ok(holders.length > real.running.length / 2, text);
     assert.deepEqual(episode.gaps, [], text);
+    auditFolding(episode);
     const commit = `${leader} commits ${entry}`;
     inOrder(
       `\n0 \\+0 The leader ${leader} accepts a command of 9 bytes.* ${entry}`,

@@ -15,10 +15,10 @@ test("dash --explain and the report give the steps of a recorded failover", asyn
   assert.ok(typeof election !== "string");
 
   const text = await quorate.succeed("dash", "--replay", file, "--explain", "election");
-  assert.match(text, /^n1 wins term 2\nn3's trace is missing/u);
+  assert.match(text, /^n1 wins term 2\n1\. /u);
   assert.deepEqual(
     text.split("\n").filter((line) => /^\d/u.test(line)),
-    election.steps.map(({ sentence }, at) => `${at + 1}. ${sentence}`),
+    election.foldedSteps?.map(({ sentence }, at) => `${at + 1}. ${sentence}`),
   );
 
   writeFileSync(`${file}.bare`, failoverRecording().replaceAll(/^\{"kind":"trace".*\n/gmu, ""));

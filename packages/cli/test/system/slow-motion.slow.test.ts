@@ -180,7 +180,9 @@ test(
     // Stepping takes long enough for another election, so the winner is noted before it.
     const [, leader, term] = header.exec(terminal.text()) ?? [];
     terminal.press("e");
-    await terminal.shows(/Step \d+ of \d+/u);
+    await terminal.shows(/Step \d+ of \d+ · u unfolds/u);
+    terminal.press("u");
+    await terminal.shows(/u folds them/u);
     terminal.press("Home");
     await terminal.shows(/✗ killed[^]*last reported/u);
     const { members } = await quorate.status();
@@ -192,10 +194,7 @@ test(
       await terminal.shows(new RegExp(`Step ${shown.length + 1} of`, "u"));
       const panel = panelOf(terminal.text());
       ({ count } = panel);
-      assert.match(
-        panel.gaps,
-        new RegExp(`(?:^|\\. )${killed}'s trace is missing: the node was down`, "u"),
-      );
+      assert.doesNotMatch(panel.gaps, new RegExp(`${killed}'s trace`, "u"));
       prove(panel.sentence, shown, traces);
       shown.push(panel.sentence);
     }

@@ -1,5 +1,6 @@
 /* The position in an episode that slow motion shows, and how it moves. Pure. */
 import type { Episode } from "../../playback/episode.ts";
+import { folded } from "../../playback/folded-steps.ts";
 
 /** Duration of a step at normal speed: enough to follow its message and to skim its sentence. */
 const STEP_MS = { least: 2000, perCharacter: 35 } as const;
@@ -49,6 +50,20 @@ export function stepBy(playback: Playback, steps: number): Playback {
 export function togglePause(playback: Playback): Playback {
   if (hasEnded(playback)) return startPlayback(playback.episode, playback.speed);
   return { ...playback, motion: playback.motion === "playing" ? "paused" : "playing" };
+}
+
+/** Switches between the folded steps and all steps, and stays at the same time of the episode. */
+export function toggleFolding(playback: Playback): Playback {
+  const episode = playback.episode.unfolded ?? folded(playback.episode);
+  const { offsetMs = 0, sentence, message } = playback.episode.steps[playback.step] ?? {};
+  const same = episode.steps.findIndex(
+    (one) =>
+      one.offsetMs === offsetMs &&
+      (message === null ? one.sentence === sentence : one.message === message),
+  );
+  const earlier = episode.steps.findLastIndex((one) => (one.offsetMs ?? 0) <= (offsetMs ?? 0));
+  const step = playback.step === 0 ? 0 : Math.max(0, same < 0 ? earlier : same);
+  return { ...playback, episode, step };
 }
 
 export function changeSpeed(playback: Playback, direction: 1 | -1): Playback {

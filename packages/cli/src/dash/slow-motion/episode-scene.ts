@@ -1,5 +1,10 @@
 import type { NodeId } from "@quorate/wire";
-import type { Absence, Episode, NodeSnapshot } from "../../playback/episode.ts";
+import {
+  type Absence,
+  type Episode,
+  messagesOf,
+  type NodeSnapshot,
+} from "../../playback/episode.ts";
 import type { Scene, SceneLink, SceneNode } from "../diagram/scene.ts";
 
 /** Whether a client takes part in the episode. */
@@ -7,15 +12,16 @@ export function hasClient({ steps }: Episode): boolean {
   return steps.some(({ message }) => message?.from === null || message?.to === null);
 }
 
-/** The scene of step number `step`, with its message `progress` (0 to 1) of the way. */
+/** The scene of step number `step`, with its messages `progress` (0 to 1) of the way. */
 export function episodeScene(episode: Episode, step: number, progress: number): Scene {
   const current = episode.steps[step];
-  const message = current?.message ?? null;
+  const messages = current === undefined ? [] : messagesOf(current);
   const states = new Map(current?.states);
   // A message has no effect on its receiver until it arrives.
-  const receiver = progress < 1 ? (message?.to ?? null) : null;
-  const before = receiver === null ? undefined : episode.steps[step - 1]?.states.get(receiver);
-  if (receiver !== null && before !== undefined) states.set(receiver, before);
+  for (const { to } of progress < 1 ? messages : []) {
+    const before = to === null ? undefined : episode.steps[step - 1]?.states.get(to);
+    if (to !== null && before !== undefined) states.set(to, before);
+  }
   const leaderTerm = Math.max(
     0,
     ...[...states.values()].map(({ role, term }) => (role === "leader" ? term : 0)),
@@ -33,7 +39,7 @@ export function episodeScene(episode: Episode, step: number, progress: number): 
       episode.nodes.filter((to) => to !== from).map((to) => plainLink(from, to)),
     ),
     sides: [],
-    messages: message === null ? [] : [{ ...message, progress }],
+    messages: messages.map((message) => ({ ...message, progress })),
     hasClient: hasClient(episode),
   };
 }

@@ -1,4 +1,5 @@
 import type { Episode, EpisodeSource } from "../../playback/episode.ts";
+import { folded } from "../../playback/folded-steps.ts";
 import type { PlaybackAction, ViewAction } from "../controls/keymap.ts";
 import { type Screen, TABS, type UiState } from "../controls/ui-state.ts";
 import {
@@ -7,6 +8,7 @@ import {
   type Playback,
   startPlayback,
   stepBy,
+  toggleFolding,
   togglePause,
 } from "../controls/playback.ts";
 
@@ -43,10 +45,11 @@ export class Player {
     return this.#loading ?? Promise.resolve();
   }
 
-  /** The last episode at or before `atMs`, or a sentence that says why there is none. */
+  /** The last episode at or before `atMs`, folded, or a sentence that says why there is none. */
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     try {
-      return (await this.#source?.find(kind, atMs)) ?? "No traces are available.";
+      const found = (await this.#source?.find(kind, atMs)) ?? "No traces are available.";
+      return typeof found === "string" ? found : folded(found);
     } catch (error) {
       return `Cannot read the traces: ${error instanceof Error ? error.message : String(error)}`;
     }
@@ -123,7 +126,7 @@ export class Player {
     this.#load(kind, atMs, (found) => {
       const shown = screen.ui().playback?.episode;
       if (typeof found === "string") screen.setUi({ playback: null, noEpisode: found });
-      else if (found.title !== shown?.title || found.steps.length !== shown.steps.length) {
+      else if (found.title !== shown?.title || lengthOf(found) !== lengthOf(shown)) {
         screen.setUi({ playback: { ...startPlayback(found), motion: "paused" } });
       }
     });
@@ -148,6 +151,10 @@ export class Player {
   }
 }
 
+function lengthOf(episode: Episode): number {
+  return (episode.unfolded ?? episode).steps.length;
+}
+
 export function controlPlayback(
   action: PlaybackAction,
   key: string,
@@ -160,6 +167,8 @@ export function controlPlayback(
       return { playback: stepBy(playback, STEPS[key] ?? 1), message: null };
     case "playbackSpeed":
       return { playback: changeSpeed(playback, key === "-" ? -1 : 1) };
+    case "unfoldPlayback":
+      return { playback: toggleFolding(playback), message: null };
     case "restartPlayback":
       return { playback: startPlayback(playback.episode, playback.speed), message: null };
     case "showSequence":

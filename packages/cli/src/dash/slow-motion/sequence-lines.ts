@@ -2,6 +2,7 @@ import type { Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
 import { fit, graphemesOf, printable, truncate, widthOf } from "../text/format.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 import {
+  type Arrow,
   arrowText,
   type Lane,
   offsetText,
@@ -118,7 +119,7 @@ function shortRole(state: NodeSnapshot, columns: number): string {
   return truncate(`${truncate(role, Math.max(2, columns - term.length - 1))} ${term}`, columns);
 }
 
-function arrowRow(layout: Layout, arrow: NonNullable<SequenceStep["arrow"]>): Row {
+function arrowRow(layout: Layout, arrow: Arrow): Row {
   const row = lifelines(layout);
   const [from, to] = [columnOf(layout, arrow.from), columnOf(layout, arrow.to)];
   const [left, right] = [Math.min(from, to), Math.max(from, to)];
@@ -142,7 +143,7 @@ function arrowRow(layout: Layout, arrow: NonNullable<SequenceStep["arrow"]>): Ro
 }
 
 /** A step's message or a dot on its node, and the role changes in the order of cause and effect. */
-function stepRows(layout: Layout, { arrow, changes, lane, step }: SequenceStep): readonly Row[] {
+function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep): readonly Row[] {
   const badges = (shown: SequenceStep["changes"]): Row[] => {
     const row = lifelines(layout);
     for (const { lane: at, state } of shown) {
@@ -151,10 +152,11 @@ function stepRows(layout: Layout, { arrow, changes, lane, step }: SequenceStep):
     }
     return shown.length === 0 ? [] : [row];
   };
-  if (arrow !== null) {
+  const [arrow] = arrows;
+  if (arrow !== undefined) {
     return [
       ...badges(changes.filter((change) => change.lane === arrow.from)),
-      arrowRow(layout, arrow),
+      ...arrows.map((one) => arrowRow(layout, one)),
       ...badges(changes.filter((change) => change.lane !== arrow.from)),
     ];
   }

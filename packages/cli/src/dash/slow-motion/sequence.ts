@@ -1,6 +1,7 @@
 /* What a sequence diagram shows, for the terminal and for the report. Pure. */
 import type { NodeId } from "@quorate/wire";
 import type { Absence, Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
+import { messagesOf } from "../../playback/episode.ts";
 import { printable } from "../text/format.ts";
 import { hasClient } from "./episode-scene.ts";
 
@@ -19,13 +20,15 @@ export interface SequenceStep {
   readonly step: Step;
   /** The lane of the node whose trace shows the step. */
   readonly lane: number;
-  /** The lanes of the step's message. */
-  readonly arrow: (Omit<Message, "from" | "to"> & { from: number; to: number }) | null;
+  /** The lanes of the step's messages. */
+  readonly arrows: readonly Arrow[];
   /** The nodes whose role or term the step changes. */
   readonly changes: readonly { readonly lane: number; readonly state: NodeSnapshot }[];
 }
 
 type Message = NonNullable<Step["message"]>;
+
+export type Arrow = Omit<Message, "from" | "to"> & { from: number; to: number };
 
 export function sequenceOf(episode: Episode): {
   readonly lanes: readonly Lane[];
@@ -40,14 +43,13 @@ export function sequenceOf(episode: Episode): {
     absence: absenceText(id === null ? undefined : episode.absences?.get(id)),
   }));
   const steps = episode.steps.map((step, at) => {
-    const { message } = step;
-    const [from, to] = [ids.indexOf(message?.from ?? null), ids.indexOf(message?.to ?? null)];
     const before = statesBefore(episode, at) ?? step.states;
     return {
       step,
       lane: ids.indexOf(step.nodeId),
-      arrow:
-        message === null || from < 0 || to < 0 || from === to ? null : { ...message, from, to },
+      arrows: messagesOf(step)
+        .map((one) => ({ ...one, from: ids.indexOf(one.from), to: ids.indexOf(one.to) }))
+        .filter(({ from, to }) => from >= 0 && to >= 0 && from !== to),
       changes: [...step.states]
         .filter(([id, { role, term }]) => {
           const old = before.get(id);

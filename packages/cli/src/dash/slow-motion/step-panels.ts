@@ -51,7 +51,7 @@ function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): r
   const current = episode.steps[step];
   const sentence = wrapped([current?.sentence ?? ""], columns, sentenceRows);
   const heading = {
-    title: `Step ${step + 1} of ${episode.steps.length}`,
+    title: `Step ${step + 1} of ${episode.steps.length}${foldingHint(episode)}`,
     caption: current === undefined ? "" : offsetText(current),
     footer: paint.tone(
       "accent",
@@ -65,6 +65,11 @@ function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): r
     ),
     ...gaps.map((line) => ` ${paint.tone("warning", line)}`),
   ]);
+}
+
+function foldingHint({ unfolded, foldedSteps }: Playback["episode"]): string {
+  if (unfolded !== undefined) return ` · u unfolds all ${unfolded.steps.length}`;
+  return foldedSteps === undefined ? "" : " · u folds them";
 }
 
 /** Columns for the marker and the number of a step. */
