@@ -10,8 +10,8 @@ import { ConfigError, formatConfigError } from "./config/config-error.ts";
 import { helpText } from "./config/help.ts";
 import type { NodeConfig } from "./config/node-config.ts";
 import { takeOverCollections } from "./kv/memory/dropped-memory.ts";
-import type { LogFile, StandardOutput } from "./reports/log-file.ts";
-import { createLogger, openDestination } from "./reports/log.ts";
+import { type LogFile, StandardOutput } from "./reports/log-file.ts";
+import { createLogger, openDestination, readableOnTerminal } from "./reports/log.ts";
 import { checkConfig } from "./server/check-config.ts";
 import {
   endAsReplaced,
@@ -77,7 +77,7 @@ async function run(given: NodeConfig): Promise<void> {
   takeOverCollections();
   const destination = openLog(config);
   if (destination === null) return;
-  const log = createLogger(config, destination);
+  const log = createLogger(config, readableOnTerminal(destination));
   const current: Current = { server: null };
   endOnUnhandled(log, () => (current.server === null ? null : saveLastTrace(current.server)));
   const signals = new SignalHandler(log, () => {
@@ -125,7 +125,9 @@ async function serve(
     const { listenAddress: address, bootId } = server;
     const ready = { pid: process.pid, address, bootId, clusterId: config.clusterId };
     log.info(ready, "ready");
-    if (config.logFile !== null) createLogger({ ...config, logFile: null }).info(ready, "ready");
+    if (config.logFile !== null) {
+      createLogger(config, readableOnTerminal(new StandardOutput())).info(ready, "ready");
+    }
   } catch (error) {
     if (error instanceof ConfigError) {
       log.fatal({ code: error.code, exitCode: EXIT.configuration }, error.message);

@@ -3,38 +3,31 @@ import { SOFTWARE_VERSION } from "@quorate/wire";
 import type { CommandLine } from "../input/command-line.ts";
 import { CommandError } from "../shell/errors.ts";
 import { describeExitCodes, EXIT_CODES } from "../shell/exit-codes.ts";
+import { commandNamed, nearMisses } from "./command-names.ts";
+import { fullHelp } from "./help-format.ts";
 
-const OVERVIEW_EXAMPLES = `
-Examples:
-  quorate up                    start three nodes on this machine
-  quorate put hello world
-  quorate kill leader --wait    crash the leader and time the failover
-  quorate get hello
-  quorate dash                  watch the cluster live
-  quorate down
-
-More: quorate help exit-codes
-`;
-
-/** Adds the examples under the overview, and `help [command]`, `help exit-codes`, `version`. */
+/** Adds `help [command]`, `help exit-codes`, `version`. */
 export function addHelpCommands({ program, act }: CommandLine): void {
-  program.addHelpText("after", OVERVIEW_EXAMPLES);
+  const print = (text: string): void => program.configureOutput().writeOut?.(text);
   program
     .command("help")
     .summary("show help for a command, or list the exit codes")
     .argument("[topic]", "name of a command, or exit-codes")
-    .action((topic: string | undefined) =>
+    .option("--all", "list all commands and the global options", false)
+    .action((topic: string | undefined, { all }: { all: boolean }) =>
       act((context) => {
-        if (topic === undefined) return program.outputHelp();
+        if (topic === undefined) return all ? print(fullHelp(program)) : program.outputHelp();
         if (topic === "exit-codes") {
-          if (context.printer.format !== "json") context.printer.bytes(describeExitCodes());
+          if (context.printer.format !== "json") print(describeExitCodes());
           const rows = Object.entries(EXIT_CODES).map(([name, row]) => ({ name, ...row }));
           return context.printer.document("ExitCodes", { exitCodes: rows });
         }
-        const command = program.commands.find((known) => known.name() === topic);
+        const command = commandNamed(program, topic);
         if (command !== undefined) return command.outputHelp();
         throw new CommandError("usage", `unknown help topic "${topic}"`, {
-          try: ["quorate help", "quorate help exit-codes"],
+          try: [...nearMisses(program, topic), "--all", "exit-codes"].map(
+            (one) => `quorate help ${one}`,
+          ),
         });
       }),
     );

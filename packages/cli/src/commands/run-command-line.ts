@@ -1,7 +1,7 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
-import { visibleLines, visibleText } from "@quorate/wire/text";
+import { visibleLines, visibleText, wrapHelp } from "@quorate/wire/text";
 import { RequestError } from "@quorate/client/lib";
-import { Command, CommanderError, Help } from "commander";
+import { Command, CommanderError } from "commander";
 
 import { withOwnConnections } from "../connection/connection-settings.ts";
 import { explainDenial } from "../connection/denial.ts";
@@ -20,6 +20,8 @@ import {
   globalOptionsOf,
   type RawGlobalOptions,
 } from "./global-options.ts";
+import { commandNamed, nearMisses } from "./command-names.ts";
+import { helpFormat } from "./help-format.ts";
 import { jsonDocument } from "../output/json.ts";
 
 const ONE_WATCH = "quorate watch <key>   (one command for each key or range)";
@@ -62,58 +64,39 @@ function printerFor(surroundings: Surroundings, options: GlobalOptions, hints: H
 }
 
 /** Converts a commander parse error into a `CommandError`. */
-function usageError(
-  error: CommanderError,
-  program: Command,
-  args: readonly string[],
-): CommandError {
+function usageError(error: CommanderError, program: Command): CommandError {
   const [first = "", ...rest] = error.message.replace(/^error: /u, "").split("\n");
   const suggestions = rest
     .flatMap(
       (line) => /Did you mean (?:one of )?(?<names>.+)\?/u.exec(line)?.groups?.["names"] ?? [],
     )
     .flatMap((names) => names.split(", "));
-  const command = args.find((argument) => program.commands.some((c) => c.name() === argument));
-  const helpCommand = command === undefined ? "quorate help" : `quorate ${command} --help`;
+  const unknown = /^unknown command '(.+)'$/u.exec(first)?.[1];
+  const command = commandNamed(program, program.args[0]);
+  const helpCommand =
+    command === undefined ? "quorate help --all" : `quorate ${command.name()} --help`;
+  const meant = unknown === undefined ? [] : nearMisses(command ?? program, unknown);
   const remedies = [
-    ...sameAsInEtcdctl(first, command),
-    ...suggestions.map((name) => describeSuggestion(name, command)),
+    ...sameAsInEtcdctl(first, command?.name()),
+    ...[...meant, ...suggestions].map((name) => describeSuggestion(name, command?.name())),
     helpCommand,
   ];
   return new CommandError("usage", first, { try: [...new Set(remedies)], cause: error });
 }
 
 function describeSuggestion(name: string, command: string | undefined): string {
-  if (!name.startsWith("-")) return `quorate ${name}`;
   return command === undefined ? `quorate ${name}` : `quorate ${command} ${name}`;
 }
 
-function toCommandError(error: unknown, program: Command, args: readonly string[]): CommandError {
+function toCommandError(error: unknown, program: Command): CommandError {
   if (error instanceof CommandError) return error;
   // A cleanup failed too, usually as a result of the first error.
-  if (error instanceof SuppressedError) return toCommandError(error.suppressed, program, args);
-  if (error instanceof CommanderError) return usageError(error, program, args);
+  if (error instanceof SuppressedError) return toCommandError(error.suppressed, program);
+  if (error instanceof CommanderError) return usageError(error, program);
   const denied = error instanceof RequestError ? explainDenial(error, null) : null;
   if (denied !== null) return denied;
   const what = error instanceof Error ? error.message : String(error);
   return new CommandError("failed", what, { cause: error });
-}
-
-/** Lists a command's own options, then the global ones under the overview's heading. */
-function helpFormat(): Partial<Help> {
-  const help = new Help();
-  return {
-    showGlobalOptions: true,
-    commandDescription: (command) =>
-      command.description() === "" ? command.summary() : command.description(),
-    // Otherwise commander lists `--help` again, under a second global heading.
-    visibleOptions: (command) =>
-      help
-        .visibleOptions(command)
-        .filter((option) => command.parent === null || option.long !== "--help"),
-    optionDescription: (option) => help.optionDescription(option).replace(" (default: false)", ""),
-    styleTitle: (title) => (title === "Global Options:" ? "Global options:" : title),
-  };
 }
 
 /** Global flags whose value may be the name of a command. */
@@ -163,7 +146,7 @@ export async function runCommandLine(
     .version(SOFTWARE_VERSION, "-V, --version", "print the version")
     .exitOverride()
     .configureOutput({
-      writeOut: (text) => void surroundings.stdout.write(hints.inHelp(text)),
+      writeOut: (text) => void surroundings.stdout.write(wrapHelp(hints.inHelp(text))),
       // Errors are printed below, once, in the form that was asked for.
       writeErr: () => undefined,
       outputError: () => undefined,
@@ -178,10 +161,10 @@ export async function runCommandLine(
   } catch (error) {
     if (isHelpOrVersion(error)) return exitCodeOf("done");
     if (isWithoutCommand(error)) {
-      program.outputHelp();
+      (commandNamed(program, program.args[0]) ?? program).outputHelp();
       return exitCodeOf("done");
     }
-    return reportFailure(error, { program, args, surroundings, hints });
+    return reportFailure(error, { program, surroundings, hints });
   }
 }
 
@@ -189,14 +172,13 @@ function isHelpOrVersion(error: unknown): boolean {
   return error instanceof CommanderError && error.exitCode === 0;
 }
 
-/** A bare `quorate` prints the overview and succeeds. */
+/** A bare `quorate` or `quorate member` prints its help and succeeds. */
 function isWithoutCommand(error: unknown): boolean {
   return error instanceof CommanderError && error.code === "commander.help";
 }
 
 interface Failed {
   readonly program: Command;
-  readonly args: readonly string[];
   readonly surroundings: Surroundings;
   readonly hints: Hints;
 }
@@ -215,7 +197,7 @@ function optionsForFailure({ program, surroundings }: Failed): GlobalOptions {
 }
 
 function reportFailure(error: unknown, failed: Failed): number {
-  const known = toCommandError(error, failed.program, failed.args);
+  const known = toCommandError(error, failed.program);
   const printer = printerFor(failed.surroundings, optionsForFailure(failed), failed.hints);
   const exitCode = exitCodeOf(known.code);
   printError(printer, known, exitCode);

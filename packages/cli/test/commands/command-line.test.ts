@@ -4,17 +4,36 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { COMMAND_GROUPS } from "../../src/commands/index.ts";
 import { runIsolated } from "../system/run-here.ts";
 
 /** A loopback port on which nothing ever listens: the one of tcpmux. */
 const NOBODY = "127.0.0.1:1";
 
-test("usage: no command prints the overview with its groups and examples, exit 0", async (context) => {
+test("usage: no command prints an overview of one screen, and help --all the rest", async (context) => {
   const { code, stdout, stderr } = await runIsolated(context, []);
   assert.deepEqual([code, stderr], [0, ""]);
-  for (const heading of ["Local cluster", "Keys:", "Cluster:", "Global options:", "Examples:"]) {
-    assert.ok(stdout.includes(heading), heading);
+  assert.ok(stdout.split("\n").length < 24, stdout);
+  assert.match(stdout, /tour +see[^]*dash +watch[^]*quorate help --all/u);
+  assert.doesNotMatch(stdout, / $/mu, "each command has its summary");
+  const all = await runIsolated(context, ["help", "--all"]);
+  for (const part of ["Local cluster", "Keys:", "Cluster:", "Global options:", "check-history"]) {
+    assert.ok(all.stdout.includes(part), part);
   }
+  assert.match((await runIsolated(context, ["lease"])).stdout, /^Usage: quorate lease/u);
+});
+
+test("usage: all help fits 80 columns", async (context) => {
+  const names = COMMAND_GROUPS.flatMap(({ files }) => files).flatMap((file) => file.names);
+  const asked = [[], ["help", "--all"], ["help", "exit-codes"], ...names.map((one) => [one, "-h"])];
+  for (const args of asked) {
+    const { stdout } = await runIsolated(context, args);
+    assert.doesNotMatch(stdout, /.{81}/u);
+    const children =
+      /^Commands:\n(?: .*\n)+/mu.exec(stdout)?.[0].match(/(?<=^ {2})[\w-]+/gmu) ?? [];
+    if (args.length === 2) asked.push(...children.map((child) => args.toSpliced(1, 0, child)));
+  }
+  assert.ok(asked.some((args) => args.includes("promote")));
 });
 
 test("verify: an unknown fault and a bad figure are usage, told before anything is done, exit 2", async (context) => {
@@ -37,7 +56,7 @@ test("usage: every command has help with examples, exit 0", async (context) => {
     const { code, stdout } = await runIsolated(context, [name, "--help"]);
     assert.equal(code, 0, name);
     assert.match(stdout, new RegExp(`Examples:\\n  quorate ${name}`, "u"));
-    assert.equal(stdout.match(/^Global options:$/gmu)?.length, 1, name);
+    assert.equal(stdout.match(/^Global options:/gmu)?.length, 1, name);
     assert.doesNotMatch(stdout, /Global Options|default: false|default: \d{4}/u);
     assert.deepEqual(await runIsolated(context, ["help", name]), { code, stdout, stderr: "" });
   }
@@ -46,13 +65,17 @@ test("usage: every command has help with examples, exit 0", async (context) => {
 test("usage: help exit-codes prints the table", async (context) => {
   const { code, stdout } = await runIsolated(context, ["help", "exit-codes"]);
   assert.equal(code, 0);
-  assert.match(stdout, / {4}5 {2}nodes are running.*nothing was applied/u);
+  assert.match(stdout, / {4}5 {2}nodes are running\D*nothing\s+was\s+applied/u);
   const json = await runIsolated(context, ["help", "exit-codes", "-o", "json"]);
   const document = JSON.parse(json.stdout) as { exitCodes: { name: string; code: number }[] };
   assert.equal(document.exitCodes.find(({ name }) => name === "outcomeUnknown")?.code, 6);
 });
 
 const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
+  [["dashboard"], /unknown command 'dashboard'/u, /try: +quorate dash /u],
+  [["delete", "key"], /unknown command 'delete'/u, /try: +quorate del /u],
+  [["role", "lst"], /unknown command 'lst'/u, /quorate role list/u],
+  [["help", "dashboard"], /unknown help topic/u, /quorate help dash /u],
   [["sttaus"], /unknown command 'sttaus'/u, /quorate status/u],
   [["get", "k", "--vale-only"], /unknown option '--vale-only'/u, /--value-only/u],
   [["get", "k", "--write-out=fields"], /"fields" is not an output format/u, /-o json/u],

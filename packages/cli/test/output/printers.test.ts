@@ -7,7 +7,7 @@ import { Hints } from "../../src/shell/hints.ts";
 import { painterFor } from "../../src/output/colors.ts";
 import { jsonBytes, jsonCount, jsonDocument } from "../../src/output/json.ts";
 import { type OutputFormat, Printer } from "../../src/output/printer.ts";
-import { formatLogLine } from "../../src/commands/local/logs.ts";
+import { formatLogLine } from "@quorate/wire/text";
 
 class TextCollector {
   readonly isTTY: boolean;

@@ -60,8 +60,11 @@ async function compareHelp(t: TestContext, programs: ReleasedPrograms): Promise<
   );
   assert.ok(all.includes("up") && members.includes("promote"));
   const commands = [[], ...all.map((name) => [name]), ...members.map((name) => ["member", name])];
+  const everything = offeredIn((await run(TODAY, "/nowhere", ["help", "--all"])).printed);
+  const globalFlags = everything.filter((name) => name.startsWith("-"));
   for (const command of commands) {
-    const today = new Set(await help(TODAY, ...command));
+    const own = command.length === 0 ? everything : await help(TODAY, ...command);
+    const today = new Set([...own, ...globalFlags]);
     const gone = (await help(released, ...command)).filter(
       (name) => !today.has(name) && name !== "quorate",
     );

@@ -1,3 +1,4 @@
+import { wrapHelp } from "@quorate/wire/text";
 import { SETTINGS } from "./settings.ts";
 
 /** The text of `quorated --help`. */
@@ -13,9 +14,10 @@ export function helpText(): string {
     ["--help", "print this help"],
   );
   const width = Math.max(...rows.map(([flag]) => flag.length));
-  return `quorated: runs one node of a Quorate cluster
+  return wrapHelp(`quorated: runs one node of a Quorate cluster
 
-Usage: quorated --name ID --data-dir DIR --cluster-id ID --initial-cluster n1=HOST:PORT,…
+Usage: quorated --name ID --data-dir DIR --cluster-id ID \\
+         --initial-cluster n1=HOST:PORT,…
 
 ${rows.map(([flag, description]) => `  ${flag.padEnd(width)}  ${description}`).join("\n")}
 
@@ -34,15 +36,15 @@ Examples:
   Restart the second of three nodes, with its settings in a file:
     quorated --config n2.json
     {"name": "n2", "data-dir": "/var/lib/quorate", "cluster-id": "prod",
-     "initial-cluster": {"n1": "10.0.0.1:7001", "n2": "10.0.0.2:7001", "n3": "10.0.0.3:7001"}}
+     "initial-cluster": {"n1": "10.0.0.1:7001", "n2": "10.0.0.2:7001",
+                         "n3": "10.0.0.3:7001"}}
 
   Start a fourth node, which waits for "quorate member add n4 10.0.0.4:7001":
     quorated --name n4 --data-dir ./n4 --cluster-id prod --join \\
       --initial-cluster n1=10.0.0.1:7001,n4=10.0.0.4:7001
 
 Signals:
-  SIGTERM, SIGINT, SIGQUIT  transfer leadership, finish pending writes and exit with 0; a second
-                            signal exits immediately, without losing acknowledged writes
+  SIGTERM, SIGINT, SIGQUIT  transfer leadership, finish pending writes and exit with 0; a second signal exits immediately, without losing acknowledged writes
   SIGHUP, SIGUSR1           reopen the log file after it was moved
   The node also stops when the terminal that started it closes.
 
@@ -54,5 +56,5 @@ Exit codes:
   74   the data directory is damaged or inaccessible, or the log file cannot be opened
   75   the disk is full, or the node's host name does not resolve to this machine yet
   134  (SIGABRT) a disk write failed
-`;
+`);
 }

@@ -1,3 +1,5 @@
+import { isatty } from "node:tty";
+import { formatLogLine } from "@quorate/wire/text";
 import type { DestinationStream, Logger } from "pino";
 import { pino, stdTimeFunctions } from "pino";
 import type { NodeConfig } from "../config/node-config.ts";
@@ -35,6 +37,12 @@ export function openDestination({
   logMaxBytes: maxBytes = null,
 }: Pick<NodeConfig, "logFile" | "logMaxBytes">): LogFile | StandardOutput {
   return path === null ? new StandardOutput() : new LogFile({ path, maxBytes });
+}
+
+/** `destination`, which gets sentences instead of JSON if it is a terminal. */
+export function readableOnTerminal(destination: LogFile | StandardOutput): DestinationStream {
+  if (destination instanceof LogFile || !isatty(1)) return destination;
+  return { write: (line) => destination.write(`${formatLogLine(line, "brief")}\n`) };
 }
 
 /** The logger of an embedded server that was given none. */

@@ -169,7 +169,7 @@ test("command line: a flag without its value is a fault, not a value", () => {
 test("help: names every setting and its examples", () => {
   assert.equal(readCommandLine(["--help", "--nonsense"]).kind, "help");
   for (const key of Object.keys(SETTINGS)) assert.ok(helpText().includes(`--${key}`), key);
-  for (const line of helpText().split("\n")) assert.ok(line.length <= 100, line);
+  for (const line of helpText().split("\n")) assert.ok(line.length <= 80, line);
 });
 
 test("NodeConfig: a file is read as editors save it", (t) => {

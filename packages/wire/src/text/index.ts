@@ -5,6 +5,8 @@ export type { ByteNotation } from "./format-bytes.ts";
 export { formatBytes } from "./format-bytes.ts";
 export { expandHome } from "./home-path.ts";
 export { parseLenientJson } from "./lenient-json.ts";
+export { formatLogLine } from "./log-line.ts";
 export { parseShallowJson } from "./shallow-json.ts";
 export { parseWholeNumber, plainSpelling } from "./typed-number.ts";
 export { visibleLines, visibleText } from "./visible-text.ts";
+export { wrapHelp } from "./wrap-help.ts";

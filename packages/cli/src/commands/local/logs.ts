@@ -1,6 +1,6 @@
 import { watch } from "node:fs";
 import { basename, dirname } from "node:path";
-import { visibleLines, visibleText } from "@quorate/wire/text";
+import { formatLogLine } from "@quorate/wire/text";
 
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -18,18 +18,6 @@ Examples:
   quorate logs leader -f       follow new lines until Ctrl-C
   quorate logs n1 --raw | jq   the original JSON lines
 `;
-
-const LEVELS: Readonly<Record<number, string>> = {
-  10: "trace",
-  20: "debug",
-  30: "info",
-  40: "warn",
-  50: "error",
-  60: "fatal",
-};
-
-/** Fields that have their own column, or are the same on every line. */
-const OMITTED_FIELDS = new Set(["level", "time", "msg", "pid", "hostname", "nodeId", "name"]);
 
 interface LogsOptions {
   readonly follow: boolean;
@@ -118,42 +106,4 @@ export function addLogsCommand({ program, act }: CommandLine): void {
     .action((nodes: string[], options: LogsOptions) =>
       act((context) => printLogs(context, nodes, options)),
     );
-}
-
-function timeOf(value: unknown): string {
-  if (typeof value !== "number" && typeof value !== "string") return "-";
-  const time = new Date(value);
-  return Number.isNaN(time.getTime()) ? String(value) : time.toISOString().slice(11, 23);
-}
-
-function fieldText(value: unknown): string {
-  if (typeof value === "string" && /^[\w.:/@-]+$/u.test(value)) return value;
-  return visibleText(JSON.stringify(value));
-}
-
-/**
- * Formats a node's log line as time, level, message and fields. Other lines, such as a crash's
- * stack trace, are unchanged except that terminal controls are escaped.
- */
-export function formatLogLine(line: string): string {
-  let record: Readonly<Record<string, unknown>>;
-  try {
-    const parsed: unknown = JSON.parse(line);
-    if (typeof parsed !== "object" || parsed === null) return visibleLines(line);
-    record = parsed as Readonly<Record<string, unknown>>;
-  } catch {
-    return visibleLines(line);
-  }
-  const level = record["level"];
-  const levelName = typeof level === "number" ? (LEVELS[level] ?? String(level)) : fieldText(level);
-  const message = record["msg"];
-  const fields = Object.entries(record)
-    .filter(([name, value]) => !OMITTED_FIELDS.has(name) && value !== undefined)
-    .map(([name, value]) => `${visibleText(name)}=${fieldText(value)}`);
-  return [
-    timeOf(record["time"]),
-    levelName.padEnd(5),
-    typeof message === "string" ? visibleText(message) : "",
-    ...fields,
-  ].join(" ");
 }

@@ -1,0 +1,60 @@
+import { type Command, Help } from "commander";
+
+/** What a newcomer needs, in the order of need. */
+const FIRST_COMMANDS = {
+  "See Raft at work:": ["tour", "up", "dash", "status", "down"],
+  "Use the cluster, and break it:": ["put", "get", "kill", "start", "partition", "heal"],
+};
+
+const GLOBAL_OPTIONS = `
+Global options: --name, --endpoints, --credentials, --timeout, -o json and more.
+For all of them: quorate help --all
+`;
+
+/** The program's help is an overview. A command's help names the global options only briefly. */
+export function helpFormat(): Partial<Help> {
+  const help = new Help();
+  return {
+    // All help is wrapped on output, together with its examples.
+    helpWidth: Infinity,
+    boxWrap: (text) => text,
+    formatHelp: (command, helper) =>
+      command.parent === null
+        ? overview(command)
+        : help.formatHelp(command, helper) + GLOBAL_OPTIONS,
+    commandDescription: (command) =>
+      command.description() === "" ? command.summary() : command.description(),
+    subcommandTerm: (command) =>
+      command.parent?.parent === null
+        ? [command.name(), ...command.aliases()].join("|")
+        : help.subcommandTerm(command).replace(" [options]", ""),
+    visibleOptions: (command) =>
+      help
+        .visibleOptions(command)
+        .filter((option) => command.parent === null || option.long !== "--help"),
+    optionDescription: (option) => help.optionDescription(option).replace(" (default: false)", ""),
+  };
+}
+
+/** Every command and global option. */
+export function fullHelp(program: Command): string {
+  return new Help().formatHelp(program, program.createHelp());
+}
+
+function overview(program: Command): string {
+  const row = (name: string): string =>
+    `  ${name.padEnd(11)}${program.commands.find((one) => one.name() === name)?.summary() ?? ""}`;
+  const groups = Object.entries(FIRST_COMMANDS).map(([title, names]) =>
+    [title, ...names.map(row)].join("\n"),
+  );
+  return `${program.description()}.
+Usage: quorate ${program.usage()}
+
+${groups.join("\n\n")}
+
+Try:
+  quorate up --slow    then dash, to watch Raft at a speed you can follow
+  quorate help kill    the flags and examples of one command
+  quorate help --all   all commands, and the global options
+`;
+}

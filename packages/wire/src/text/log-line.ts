@@ -1,0 +1,54 @@
+import { visibleLines, visibleText } from "./visible-text.ts";
+
+const LEVELS: Readonly<Record<number, string>> = {
+  10: "trace",
+  20: "debug",
+  30: "info",
+  40: "warn",
+  50: "error",
+  60: "fatal",
+};
+
+/** Fields that have their own column, or are the same on every line. */
+const OMITTED_FIELDS = new Set(["level", "time", "msg", "pid", "hostname", "nodeId", "name"]);
+
+function timeOf(value: unknown): string {
+  if (typeof value !== "number" && typeof value !== "string") return "-";
+  const time = new Date(value);
+  return Number.isNaN(time.getTime()) ? String(value) : time.toISOString().slice(11, 23);
+}
+
+function fieldText(value: unknown): string {
+  if (typeof value === "string" && /^[\w.:/@-]+$/u.test(value)) return value;
+  return visibleText(JSON.stringify(value));
+}
+
+/**
+ * Formats a node's log line as time, level, message and fields. Other lines, such as a crash's
+ * stack trace, are unchanged except that terminal controls are escaped.
+ *
+ * @param detail - `brief` leaves out the settings, and the fields of an event, which its sentence repeats
+ */
+export function formatLogLine(line: string, detail: "full" | "brief" = "full"): string {
+  let record: Readonly<Record<string, unknown>>;
+  try {
+    const parsed: unknown = JSON.parse(line);
+    if (typeof parsed !== "object" || parsed === null) return visibleLines(line);
+    record = parsed as Readonly<Record<string, unknown>>;
+  } catch {
+    return visibleLines(line);
+  }
+  const level = record["level"];
+  const levelName = typeof level === "number" ? (LEVELS[level] ?? String(level)) : fieldText(level);
+  const message = record["msg"];
+  const fields = Object.entries(record)
+    .filter(([name, value]) => !OMITTED_FIELDS.has(name) && value !== undefined)
+    .filter(([name]) => detail === "full" || !("event" in record || name === "config"))
+    .map(([name, value]) => `${visibleText(name)}=${fieldText(value)}`);
+  return [
+    timeOf(record["time"]),
+    levelName.padEnd(5),
+    typeof message === "string" ? visibleText(message) : "",
+    ...fields,
+  ].join(" ");
+}

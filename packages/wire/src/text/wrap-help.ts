@@ -1,0 +1,53 @@
+const COLUMNS = 80;
+/** A narrower column of descriptions is harder to read than descriptions below their terms. */
+const DESCRIPTION_MIN_COLUMNS = 28;
+
+/** An indented term, a gap, and its description. */
+const ROW = /^( +\S.*? {2,})(\S.*)$/u;
+
+/**
+ * Fits help to 80 columns: prose, indented rows of a term and its description, and indented
+ * commands. It runs on output, because the length of the program's name varies (`npx quorate`).
+ */
+export function wrapHelp(text: string): string {
+  return text
+    .split("\n\n")
+    .map((block) => (block.split("\n").every(fits) ? block : wrapBlock(block)))
+    .join("\n\n");
+}
+
+function fits(line: string): boolean {
+  return line.length <= COLUMNS;
+}
+
+function wrapBlock(block: string): string {
+  // A line of prose that ends within a sentence continues on the next one.
+  const lines = block.replaceAll(/(?<=^\S.*[^.:\n])\n(?=\S)/gmu, " ").split("\n");
+  const isStacked = lines.some(
+    (line) => !fits(line) && (ROW.exec(line)?.[1]?.length ?? 0) > COLUMNS - DESCRIPTION_MIN_COLUMNS,
+  );
+  return lines.map((line) => wrapLine(line, isStacked)).join("\n");
+}
+
+function wrapLine(line: string, isStacked: boolean): string {
+  const indent = " ".repeat(line.length - line.trimStart().length);
+  const [, term, description = ""] = ROW.exec(line) ?? [];
+  if (term !== undefined) {
+    if (!isStacked) return fill(term, description, " ".repeat(term.length));
+    const below = `${indent}    `;
+    return `${wrapLine(term.trimEnd(), false)}\n${fill(below, description, below)}`;
+  }
+  if (fits(line)) return line;
+  return indent === "" ? fill("", line, "") : fill(indent, line.trim(), `${indent}  `, " \\");
+}
+
+/** Breaks `text` at spaces outside double quotes. Each line but the last ends with `ending`. */
+function fill(start: string, text: string, indent: string, ending = ""): string {
+  const [first = "", ...words] = text.match(/(?:"[^"]*"|\S)+/gu) ?? [];
+  let [done, line] = ["", start + first];
+  for (const word of words) {
+    if (fits(`${line} ${word}${ending}`)) line += ` ${word}`;
+    else [done, line] = [`${done}${line}${ending}\n`, indent + word];
+  }
+  return done + line;
+}

@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeededRandom } from "@quorate/wire/random";
+import { wrapHelp } from "@quorate/wire/text";
+
+const wordsOf = (text: string): string[] => text.replaceAll(" \\\n", " ").split(/\s+/u);
+
+test("wrapped help fits 80 columns and keeps every word", () => {
+  const random = new SeededRandom("help");
+  const words = (): string =>
+    Array.from({ length: 1 + random.below(16) }, () => "x".repeat(1 + random.below(12))).join(" ");
+  const line = (): string =>
+    ["", words(), `${words()}.`, `  ${words()}`, `  ${words()}   ${words()}`][random.below(5)] ??
+    "";
+  for (let round = 0; round < 200; round += 1) {
+    const text = Array.from({ length: 6 }, line).join("\n");
+    assert.doesNotMatch(wrapHelp(text), /.{81}/u);
+    assert.deepEqual(wordsOf(wrapHelp(text)), wordsOf(text));
+  }
+});
+
+test("a wrapped command can still be pasted", () => {
+  const start = `  quorate up --from ${"a".repeat(48)} --to`;
+  assert.equal(wrapHelp(`${start} "10m ago"`), `${start} \\\n    "10m ago"`);
+});
