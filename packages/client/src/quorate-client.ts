@@ -148,7 +148,8 @@ export class QuorateClient extends KeySpace {
     const members = new MemberSync(nodes, platform.stack);
     const context = { platform, nodes, search, members, inFlight };
     const sessions = passed.flag("sessions", true);
-    const calls: CallRunner = new CallRunner(context, { timeoutMs, sessions });
+    const isPaced = passed.get("timeoutMs") === null;
+    const calls: CallRunner = new CallRunner(context, { timeoutMs, isPaced, sessions });
     const leases: LeaseCalls = new LeaseCalls(calls);
     const parts = {
       calls,

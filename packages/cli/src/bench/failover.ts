@@ -11,6 +11,7 @@ import { launchNodes } from "../local-cluster/launch.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { NotedProcess } from "../process/process-identity.ts";
 import type { Latencies } from "./load.ts";
+import { paced } from "../connection/connection-settings.ts";
 
 /** The signal that kills, pauses or gracefully stops the node. */
 export type FailoverSignal = "SIGKILL" | "SIGSTOP" | "SIGTERM";
@@ -47,11 +48,12 @@ export async function measureFailover(
     const peers = nodes.filter((node) => node !== victim).map(({ id }) => id);
     const client = connect({
       endpoints: [...targetOf(cluster).endpoints],
-      timeoutMs: CLIENT_TIMEOUT_MS,
+      timeoutMs: paced(CLIENT_TIMEOUT_MS),
       clientName: "quorate-bench",
     });
+    const writes = WRITES_BEFORE / paced(1);
     try {
-      for (let write = 0; write < WRITES_BEFORE; write++) await client.put(plan.key, "before");
+      for (let write = 0; write < writes; write++) await client.put(plan.key, "before");
       const beganMs = performance.now();
       const undo =
         plan.kind === "cut"
@@ -81,8 +83,8 @@ async function cutOff(
   const rules = peers.flatMap((peer) =>
     (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
   );
-  await client.setFaults(address, rules, CLIENT_TIMEOUT_MS);
-  return () => client.setFaults(address, [], CLIENT_TIMEOUT_MS);
+  await client.setFaults(address, rules, paced(CLIENT_TIMEOUT_MS));
+  return () => client.setFaults(address, [], paced(CLIENT_TIMEOUT_MS));
 }
 
 /** Returns null if the node's process has already exited. */

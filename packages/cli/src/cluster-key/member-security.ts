@@ -27,13 +27,13 @@ const POLL_MS = 200;
 
 /** Asks every member. Repeats that until `isDone` and none is too slow to answer, or until `--timeout` has passed. */
 export async function askMembers(
-  { options: { timeoutMs } }: CommandContext,
+  { options }: CommandContext,
   target: Target,
   isDone: (members: readonly MemberSecurity[]) => boolean,
 ): Promise<MemberSecurity[]> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const beganMs = performance.now();
   for (;;) {
-    const report = await observeCluster(target, timeoutMs);
+    const report = await observeCluster(target, options.timeoutMs);
     const { nodes } = report;
     const members = (findMembers(report)?.members ?? nodes).map(({ id }) => {
       const answer = nodes.find((node) => node.id === id)?.answer ?? { kind: "silent" };
@@ -41,7 +41,8 @@ export async function askMembers(
       return { id, security, problem: security === null ? problemOf(answer) : null };
     });
     const isSlow = nodes.some(({ answer }) => hasTimedOut(answer));
-    if ((!isSlow && isDone(members)) || performance.now() >= deadlineMs) return members;
+    if ((!isSlow && isDone(members)) || performance.now() >= beganMs + options.timeoutMs)
+      return members;
     await delay(POLL_MS);
   }
 }

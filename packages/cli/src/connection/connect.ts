@@ -2,7 +2,7 @@ import { QuorateClient, type QuorateClientOptions, systemPlatform } from "@quora
 import { dialerFor } from "@quorate/client/credentials";
 import { Dialer } from "@quorate/wire/net";
 
-import { connectionSettings, warnOfMixedClusters } from "./connection-settings.ts";
+import { connectionSettings, warnOfMixedClusters, noteSlow } from "./connection-settings.ts";
 
 /**
  * Creates every client of this process. It has the credentials of the command's target, unless
@@ -10,13 +10,18 @@ import { connectionSettings, warnOfMixedClusters } from "./connection-settings.t
  */
 export function connect(options: QuorateClientOptions): QuorateClient {
   const settings = options.credentials === undefined ? connectionSettings() : {};
-  const platform = { ...systemPlatform, warn: warnOfMixedClusters };
+  const platform = { ...systemPlatform, warn: warnOfMixedClusters, onSlow: noteSlow };
   return new QuorateClient({ clientName: "quorate", ...settings, ...options }, platform);
 }
 
 class TargetDialer extends Dialer {
   override dial(...[options]: Parameters<Dialer["dial"]>): ReturnType<Dialer["dial"]> {
-    return dialerFor(connectionSettings()).dial(options);
+    const dialing = dialerFor(connectionSettings()).dial(options);
+    dialing.connected.then(
+      ({ remoteHello }) => (remoteHello.isSlow === true ? noteSlow() : undefined),
+      () => undefined,
+    );
+    return dialing;
   }
 }
 

@@ -11,6 +11,7 @@ import { nowMs, openStreams, streamClient } from "../dash-state/stream.ts";
 import type { StatusMessage } from "./controls/ui-state.ts";
 import { milliseconds } from "./text/format.ts";
 import type { DashInput } from "../dash-state/store.ts";
+import { paced } from "../connection/connection-settings.ts";
 
 /** How long the prompt waits for a write. */
 const WRITE_TIMEOUT_MS = 5_000;
@@ -148,7 +149,7 @@ async function writeKey(client: QuorateClient, key: string, value: string): Prom
   const startedAt = performance.now();
   try {
     const { revision, index, term } = await client.put(key, value, {
-      timeoutMs: WRITE_TIMEOUT_MS,
+      timeoutMs: paced(WRITE_TIMEOUT_MS),
     });
     const took = `${milliseconds(performance.now() - startedAt)} ms`;
     const where = `revision ${revision}, entry ${index} of term ${term}`;

@@ -5,6 +5,7 @@ import { Option } from "commander";
 
 import { parseDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
+import { paced } from "../connection/connection-settings.ts";
 
 const LEASE_ID = /^(?:0x)?0*(?<id>[1-9a-f][\da-f]{0,15})$/u;
 
@@ -24,8 +25,13 @@ export function leaseTtlArgument(text: string): number {
 /** `--ttl` for commands that hold their own lease. */
 export function holderTtlOption(): Option {
   return new Option("--ttl <seconds>", "lease TTL: how long the claim outlives this process")
-    .default(10_000, "10")
+    .default(null, "10")
     .argParser(leaseTtlArgument);
+}
+
+/** The value of {@link holderTtlOption}. Its default outlasts a failover. */
+export function holderTtlMs(given: number | null): number {
+  return given ?? paced(10_000);
 }
 
 /** Seconds as etcdctl prints them. */

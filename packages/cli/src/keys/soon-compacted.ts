@@ -4,6 +4,7 @@ import { type Keys, type QuorateClient, RequestError } from "@quorate/client/lib
 
 import type { CommandContext } from "../input/context.ts";
 import { requestKeys } from "../target/request.ts";
+import { paced } from "../connection/connection-settings.ts";
 
 /** A leader checks the size of its history four times a second. */
 const COMPACTION_WAIT_MS = 600;
@@ -17,7 +18,7 @@ export async function isSoonCompacted(
   keys: Keys,
   revision: number,
 ): Promise<boolean> {
-  await sleep(COMPACTION_WAIT_MS);
+  await sleep(paced(COMPACTION_WAIT_MS));
   const probe = (client: QuorateClient): Promise<boolean> =>
     client.list(keys, { revision, limit: 1, keysOnly: true }).then(
       () => false,

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { LIMITS, type NodeId } from "@quorate/wire";
+import { LIMITS, type NodeId, pacedMs } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";
@@ -23,6 +23,7 @@ export type { LocalNodeReport, LocalNodeState };
 const EXIT_POLL_MS = 10;
 /** SIGKILL is immediate, unless the process is blocked in disk I/O in the kernel. */
 const KILL_WAIT_MS = 10_000;
+const GRACE_DEFAULT_MS = 5_000;
 
 /**
  * A cluster of processes on this machine. Process state is never cached: each call reads the files
@@ -194,11 +195,15 @@ export class LocalCluster {
    * Sends SIGTERM, then SIGKILL after `graceMs`. Returns how the process ended, or null if it was
    * not running. A paused process is resumed so that it can stop gracefully.
    */
-  async stop(id: NodeId, graceMs: number, reason: string): Promise<"stopped" | "killed" | null> {
+  async stop(
+    id: NodeId,
+    graceMs: number | null,
+    reason: string,
+  ): Promise<"stopped" | "killed" | null> {
     const noted = this.signal(id, "SIGTERM");
     if (noted === null) return null;
     this.signal(id, "SIGCONT");
-    if (await this.waitUntilGone(noted, graceMs)) {
+    if (await this.waitUntilGone(noted, graceMs ?? pacedMs(GRACE_DEFAULT_MS, this.file.slow))) {
       this.noteExit(id, noted, `SIGTERM by ${reason}`);
       return "stopped";
     }

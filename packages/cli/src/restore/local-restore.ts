@@ -15,6 +15,7 @@ import {
 } from "./backup-argument.ts";
 import { printRestore, restoreFields } from "./restore-report.ts";
 import { runRestore } from "./run-restore.ts";
+import { paced } from "../connection/connection-settings.ts";
 
 const STALL_TIMEOUT_MS = 30_000;
 
@@ -87,7 +88,7 @@ export async function restoreLocally(
   const { clusterId, nodes } = cluster.file;
   const job = { backup, clusterId, endpoints: nodes.map(addressOf), signal };
   try {
-    const result = await runRestore(context, { ...job, timeoutMs: STALL_TIMEOUT_MS });
+    const result = await runRestore(context, { ...job, timeoutMs: paced(STALL_TIMEOUT_MS) });
     cluster.noteRestored();
     printer.line(`${printer.paint("good", "✓")} Restored ${backup.path}`);
     printRestore(printer, backup, result);

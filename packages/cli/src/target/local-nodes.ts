@@ -160,7 +160,7 @@ export function graceOption(): Option {
     "-t, --grace <duration>",
     "send SIGKILL if a node has not stopped after this long",
   )
-    .default(5_000, "5s")
+    .default(null, "5s")
     .argParser(durationArgument);
 }
 

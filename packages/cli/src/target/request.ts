@@ -21,12 +21,15 @@ export async function requestFrom<T>(
   request: { readonly isWrite: boolean },
   send: (client: QuorateClient) => Promise<T>,
 ): Promise<T> {
-  const { timeoutMs } = context.options;
+  const { givenTimeoutMs } = context.options;
   const client = connect({
     endpoints: [...target.endpoints],
     // Another cluster may be using the ports of a stopped local one.
     ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),
-    timeoutMs,
+    // Only a node can tell whether other clusters are slow, and the client's own default follows that.
+    ...(givenTimeoutMs === null && target.cluster === null
+      ? {}
+      : { timeoutMs: context.options.timeoutMs }),
   });
   const began = performance.now();
   try {

@@ -5,6 +5,7 @@ import type { Availability } from "./availability.ts";
 import type { Dice } from "./dice.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./faults/fault-kind.ts";
 import { Rotation } from "./faults/rotation.ts";
+import { paced } from "../connection/connection-settings.ts";
 
 /** One attempted fault and its outcome. Times are in ms. */
 export interface FaultRecord {
@@ -92,7 +93,7 @@ export class Nemesis {
   /** Injects one fault, and sometimes an overlapping second, then heals and waits until the cluster serves again. */
   async #round(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
     const { dice, kinds } = this.#options;
-    const longestMs = Math.max(300, durationMs / (3 * kinds.length));
+    const longestMs = Math.max(300, durationMs / paced(3 * kinds.length));
     const first = this.#kinds.next(dice);
     const records = [await this.#inject(first, signal)];
     if (kinds.length > 1 && dice.chance(OVERLAP_PART) && performance.now() < endMs) {
@@ -147,7 +148,7 @@ export class Nemesis {
     const isCaughtUp = await monitor
       .untilOrStalled(
         (report) => (isCaughtUpAt(report, committed) ? true : null),
-        CATCH_UP_LIMITS,
+        { ...CATCH_UP_LIMITS, stallMs: paced(CATCH_UP_LIMITS.stallMs) },
         signal,
       )
       .then(({ found }) => found, ignoreAbort(signal));
@@ -174,7 +175,7 @@ export class Nemesis {
     endMs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const wantedMs = this.#options.dice.between(min, max);
+    const wantedMs = paced(this.#options.dice.between(min, max));
     const waitMs = Math.min(wantedMs, endMs - performance.now());
     if (waitMs <= 0 || signal.aborted) return;
     await sleep(waitMs, undefined, { signal }).catch(ignoreAbort(signal));

@@ -11,6 +11,7 @@ import { checkFile } from "./history-check.ts";
 import { HistoryFile } from "./history-file.ts";
 import { type FaultRecord, Nemesis } from "./nemesis.ts";
 import { Workload, type WorkloadCounts } from "./workload.ts";
+import { paced } from "../connection/connection-settings.ts";
 
 export interface VerifyOptions {
   readonly target: FaultTarget;
@@ -73,11 +74,16 @@ export async function verifyCluster(options: VerifyOptions): Promise<VerifyRepor
     keys: work.workload.usedKeys,
     acknowledged: work.workload.acknowledged,
     record: (operation) => history.append(operation),
-    timeoutMs: READ_BACK_TIMEOUT_MS,
+    timeoutMs: paced(READ_BACK_TIMEOUT_MS),
     signal,
   });
   const { nodes, client } = target;
-  const comparison = await compareNodes({ client, nodes, timeoutMs: READ_BACK_TIMEOUT_MS, signal });
+  const comparison = await compareNodes({
+    client,
+    nodes,
+    timeoutMs: paced(READ_BACK_TIMEOUT_MS),
+    signal,
+  });
   await history.close();
   signal.throwIfAborted();
   options.onPhase({ kind: "checking" });
@@ -119,7 +125,7 @@ async function workUnderFaults(options: VerifyOptions, history: HistoryFile): Pr
     seed,
     keyPrefix: `verify-${Date.now().toString(36)}/`,
     ratePerSecond: options.ratePerSecond,
-    timeoutMs: OPERATION_TIMEOUT_MS,
+    timeoutMs: paced(OPERATION_TIMEOUT_MS),
     record: (operation) => history.append(operation),
     room: () => history.room(),
     onAcknowledged: (callMs, returnMs) => availability.acknowledged(callMs, returnMs),
@@ -158,7 +164,7 @@ async function waitFor(durationMs: number, signal: AbortSignal): Promise<void> {
 
 /** Deletes the workload's keys, on a best-effort basis. */
 async function removeKeys(client: QuorateClient, keys: readonly string[]): Promise<void> {
-  const deadline = performance.now() + CLEAN_UP_MS;
+  const deadline = performance.now() + paced(CLEAN_UP_MS);
   const left = [...keys];
   const work = async (): Promise<void> => {
     for (let key = left.pop(); key !== undefined; key = left.pop()) {

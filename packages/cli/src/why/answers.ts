@@ -1,4 +1,5 @@
 import type { LogIndex, NodeEvent, NodeEventKind, NodeId, NodeStatus } from "@quorate/wire";
+import { isSlow } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
@@ -256,12 +257,12 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     commitP50Ms === null
       ? `${nodeId} has not committed a client's write yet.`
       : `At ${nodeId} a write takes ${formatDuration(commitP50Ms)} (p99 ${formatDuration(commitP99Ms ?? 0)}).`;
+  const otherwise = isSlow(leader)
+    ? `The cluster runs with --slow, so each message takes ${leader.messageDelayMs} ms.`
+    : "No disk or link is slow; quorate doctor also checks for CPU stalls.";
   return {
     isSo: causes.length > 0,
-    verdict:
-      causes.length > 0
-        ? took
-        : `${took} No disk or link is slow; quorate doctor also checks for CPU stalls.`,
+    verdict: causes.length > 0 ? took : `${took} ${otherwise}`,
     causes,
     facts: recent
       .filter(({ kind }) => kind === "persistSlow")
@@ -277,7 +278,9 @@ type SlowPart = Cause & { readonly tookMs: number };
 function slowParts(report: ClusterReport): Cause[] {
   const leader = leaderStatus(report);
   const areWritesStalled =
-    (leader?.commitP99Ms ?? 0) > SLOW_TAIL_MS && (leader?.writesApplied ?? 0) >= TAIL_SAMPLES_MIN;
+    !isSlow(leader ?? {}) &&
+    (leader?.commitP99Ms ?? 0) > SLOW_TAIL_MS &&
+    (leader?.writesApplied ?? 0) >= TAIL_SAMPLES_MIN;
   // A commit waits neither for a learner nor for a node that is cut off.
   const voters = votingGroups(report.members)
     .flat()

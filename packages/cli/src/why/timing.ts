@@ -68,11 +68,13 @@ function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): Timing
   const [linkOf, tripMs] = worst(nodes, (node) => node.roundTripMs);
   const broadcastMs = syncMs + tripMs;
   const holds = MUCH * broadcastMs <= timeoutMs;
+  const [, delayMs] = worst(nodes, ({ status }) => status.messageDelayMs ?? 0);
+  const added = delayMs > 0 ? `; --slow adds ${formatDuration(2 * delayMs)} to the round trip` : "";
   const part =
     syncMs > tripMs ? `give ${diskOf} a faster disk` : `give ${linkOf} faster network links`;
   return {
     name: "broadcastTime",
-    text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${holds ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}`,
+    text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${holds ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}${added}`,
     advice: holds
       ? null
       : (healFirst(nodes, syncMs > tripMs ? "disk" : "link") ??

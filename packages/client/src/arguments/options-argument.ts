@@ -34,6 +34,8 @@ export const UNCONDITIONAL_OPTIONS: readonly string[] = REQUEST_OPTIONS.filter(
 export interface RequestLimits {
   /** Infinity: no timeout. */
   readonly timeoutMs: number;
+  /** With a default timeout that began before any node had replied: what a slow cluster adds to it. */
+  readonly extraMs?: () => number;
   readonly signal: AbortSignal | null;
 }
 
@@ -223,4 +225,19 @@ export function listenerOption(
   if (listener === null) return () => undefined;
   if (typeof listener !== "function") throw invalidArgument(name, listener, "a function");
   return (...values) => queueMicrotask(() => void listener(...values));
+}
+
+/** What remains of `limits` after `spentMs`. */
+export function limitsAfter(
+  { timeoutMs, signal, extraMs }: RequestLimits,
+  spentMs: number,
+): RequestLimits {
+  const addedMs = extraMs?.() ?? 0;
+  const left = { timeoutMs: Math.max(1, Math.ceil(timeoutMs + addedMs - spentMs)), signal };
+  return extraMs === undefined || addedMs > 0 ? left : { ...left, extraMs };
+}
+
+/** The timeout, as far as it is known now. */
+export function timeoutOf({ timeoutMs, extraMs }: RequestLimits): number {
+  return timeoutMs + (extraMs?.() ?? 0);
 }

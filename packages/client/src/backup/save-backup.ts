@@ -9,7 +9,12 @@ import { deferred } from "@quorate/wire/net";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { endpointArgument } from "../arguments/endpoint-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { LIMIT_OPTIONS, PassedOptions, type RequestLimits } from "../arguments/options-argument.ts";
+import {
+  LIMIT_OPTIONS,
+  PassedOptions,
+  type RequestLimits,
+  timeoutOf,
+} from "../arguments/options-argument.ts";
 import { type ClientErrorCode, RequestError } from "../runtime/request-error.ts";
 import { limitsLeft } from "../store/call-scope.ts";
 import { surveyNodes } from "../connection/survey.ts";
@@ -168,7 +173,7 @@ export class BackupSaver {
   /** Tries every node in turn, in rounds, until the timeout. */
   async #open(): Promise<BackupTransfer> {
     const { stack } = this.#calls.context.platform;
-    const deadlineMs = stack.nowMs() + this.#limits.timeoutMs;
+    const beganMs = stack.nowMs();
     const left = limitsLeft(stack, this.#limits);
     for (let round = 1; ; round++) {
       const { endpoints, failures } = await this.#sources(round, left());
@@ -188,6 +193,7 @@ export class BackupSaver {
       const isHopeless = errors.every(({ code }) =>
         ["notUpgraded", "untrustedNode"].includes(code),
       );
+      const deadlineMs = beganMs + timeoutOf(this.#limits);
       if ((isHopeless && errors.length > 0) || stack.nowMs() >= deadlineMs) throw noSource(errors);
       await new Promise<void>((resolve) => void stack.after(ROUND_PAUSE_MS, resolve));
     }
@@ -198,7 +204,7 @@ export class BackupSaver {
     // Even the last round needs time for replies, which explain the failure.
     const lastMs = Math.min(this.#limits.timeoutMs, LAST_ROUND_MS);
     const timeoutMs = Math.min(Math.max(left.timeoutMs, lastMs), round * STATUS_TIMEOUT_MS);
-    const limits = { ...left, timeoutMs };
+    const limits = { signal: left.signal, timeoutMs };
     const { statuses, failures } = await surveyNodes(this.#calls, limits, "backup");
     const endpoints = statuses
       .toSorted(([, a], [, b]) => compareSources(a, b, this.#isStale))

@@ -10,7 +10,7 @@ import type { KnownNodes } from "./known-nodes.ts";
 import type { LinkRequest, LinkRequestHandlers } from "./node-link.ts";
 import type { MemberSync } from "./member-sync.ts";
 import type { NodeSearch } from "./node-search.ts";
-import type { RequestLimits } from "../arguments/options-argument.ts";
+import { type RequestLimits, limitsAfter } from "../arguments/options-argument.ts";
 import {
   AnswerError,
   type ClientErrorCode,
@@ -114,7 +114,7 @@ interface AttemptOwner {
 export class Call<Result> implements TimedCall, AttemptOwner {
   readonly #request: CallRequest<Result>;
   readonly #effect: CallRequest<Result>["effect"];
-  readonly #options: RequestLimits;
+  #options: RequestLimits;
   readonly #context: CallContext;
   readonly #owner: CallOwner<Result>;
   readonly #trace: RequestTrace | null;
@@ -174,6 +174,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   wake(nowMs: number): void {
+    const extraMs = this.#options.extraMs?.() ?? 0;
+    if (extraMs > 0) this.#options = limitsAfter(this.#options, 0);
+    this.#deadlineMs += extraMs;
     if (this.#deadlineMs <= nowMs) {
       this.#deadlineMs = Infinity;
       // After this process stalls, the reply may already be in the socket. Two event loop turns

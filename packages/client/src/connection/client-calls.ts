@@ -1,9 +1,14 @@
 import { deferred, type NetworkStack } from "@quorate/wire/net";
-import type { SessionOperation, SessionReply } from "@quorate/wire";
+import { type SessionOperation, type SessionReply, pacedMs } from "@quorate/wire";
 import { Call, type CallContext, type CallOwner, type CallSpec } from "./call.ts";
 import { type CallRequest, callRequest } from "./call-request.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
+import {
+  limitsAfter,
+  type PassedOptions,
+  type RequestLimits,
+  timeoutOf,
+} from "../arguments/options-argument.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { type OpenedSession, Sessions, type Slot } from "./sessions.ts";
 import type { StartedCall } from "./shared-call.ts";
@@ -17,6 +22,8 @@ const DEADLINE_CHECK_MS = 250;
 export interface ClientCallsOptions {
   /** Default request timeout, in ms. */
   readonly timeoutMs: number;
+  /** Whether the program chose no timeout, so that a slow cluster gets a longer one. */
+  readonly isPaced?: boolean;
   /** Whether writes use sessions. */
   readonly sessions: boolean;
 }
@@ -42,8 +49,8 @@ export type ClientCalls = Omit<CallRunner, "close" | "finishParts" | "historyCha
  */
 export class CallRunner {
   readonly context: CallContext;
-  /** Default request timeout, in ms. */
-  readonly timeoutMs: number;
+  readonly #usualMs: number;
+  readonly #isPaced: boolean;
   readonly #parts: Set<ClientPart> = new Set();
   #sessions: Sessions | null;
   /** The lineage changed while nothing was in flight: the next request or watch reports it. */
@@ -53,10 +60,16 @@ export class CallRunner {
   #checkedAtMs = -Infinity;
   #closed = false;
 
-  constructor(context: CallContext, { timeoutMs, sessions }: ClientCallsOptions) {
+  constructor(context: CallContext, { timeoutMs, isPaced = false, sessions }: ClientCallsOptions) {
     this.context = context;
-    this.timeoutMs = timeoutMs;
+    this.#usualMs = timeoutMs;
+    this.#isPaced = isPaced;
     this.#sessions = sessions ? this.#createSessions() : null;
+  }
+
+  /** Default request timeout, in ms. */
+  get timeoutMs(): number {
+    return pacedMs(this.#usualMs, this.#isPaced && this.context.nodes.isSlow);
   }
 
   /** The highest store revision in any reply. No read may return an older one. */
@@ -91,7 +104,9 @@ export class CallRunner {
 
   /** The timeout and signal of a request with these options. */
   limitsOf(options: PassedOptions): RequestLimits {
-    return options.limits(this.timeoutMs);
+    const limits = options.limits(this.timeoutMs);
+    if (this.context.nodes.isSlow !== undefined || options.get("timeoutMs") !== null) return limits;
+    return { ...limits, extraMs: () => this.timeoutMs - this.#usualMs };
   }
 
   /** `build` gets the write's session id and serial number, or null if sessions are off. */
@@ -182,6 +197,7 @@ export class CallRunner {
   }
 
   #createSessions(): Sessions {
+    const timeoutMs = (): number => this.timeoutMs;
     return new Sessions({
       stack: this.context.platform.stack,
       open: () =>
@@ -194,7 +210,9 @@ export class CallRunner {
               fields: () => ({}),
               read: sessionOf,
             }),
-            attemptBaseMs: this.timeoutMs,
+            get attemptBaseMs() {
+              return timeoutMs();
+            },
           },
         ),
       keep: (sessionId) =>
@@ -355,7 +373,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
   readonly #sessions: Sessions;
   readonly #stack: NetworkStack;
   readonly #spec: WriteSpec<Result>;
-  readonly #deadlineMs: number;
+  readonly #beganMs: number;
   /** Null until a slot is assigned. */
   #slot: Slot | null = null;
 
@@ -363,7 +381,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
     this.#sessions = sessions;
     this.#stack = stack;
     this.#spec = spec;
-    this.#deadlineMs = stack.nowMs() + spec.limits.timeoutMs;
+    this.#beganMs = stack.nowMs();
   }
 
   /** Sends the write at once if a session has a free slot. */
@@ -392,7 +410,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
     if (isExpired && this.#slot !== null) this.#sessions.forget(this.#slot.session);
     this.#end();
     const mayRepeat = isExpired && error.outcome !== "unknown";
-    if (!mayRepeat || this.#stack.nowMs() >= this.#deadlineMs) {
+    if (!mayRepeat || this.#stack.nowMs() >= this.#beganMs + timeoutOf(this.#spec.limits)) {
       this.#spec.owner.failed(error);
       return;
     }
@@ -418,7 +436,6 @@ class SessionWrite<Result> implements CallOwner<Result> {
   }
 
   #limitsLeft(): RequestLimits {
-    const timeoutMs = Math.max(1, Math.ceil(this.#deadlineMs - this.#stack.nowMs()));
-    return { timeoutMs, signal: this.#spec.limits.signal };
+    return limitsAfter(this.#spec.limits, this.#stack.nowMs() - this.#beganMs);
   }
 }

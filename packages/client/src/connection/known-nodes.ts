@@ -23,6 +23,8 @@ export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOpt
  */
 export class KnownNodes {
   readonly check: EndpointCheck;
+  /** Whether the latest hello came from a node with the setting `slow`. Undefined before the first. */
+  isSlow: boolean | undefined = undefined;
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #inOrder: NodeLink[] = [];
@@ -239,6 +241,10 @@ export class KnownNodes {
 
   #onHello(link: NodeLink): void {
     this.#guard.checkHello(link);
+    if (link.mismatch?.kind !== "foreign" && link.nodeHello !== null) {
+      this.isSlow = link.nodeHello.isSlow === true;
+      if (this.isSlow) this.#options.platform.onSlow?.();
+    }
     this.#askIfUnproven(link);
     // Its status is needed for the warning, and the search that dialed it may be over.
     if (link.mismatch?.kind === "foreign" && this.check.hasPassed) {

@@ -1,8 +1,8 @@
 import { deferred, type NetworkStack } from "@quorate/wire/net";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { Interruptible } from "./in-flight-calls.ts";
-import { atDeadline } from "../runtime/long-timer.ts";
-import type { RequestLimits } from "../arguments/options-argument.ts";
+import { atTimeout } from "../runtime/long-timer.ts";
+import { type RequestLimits, timeoutOf } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 
 /** A running call, with a handle to interrupt it. */
@@ -37,11 +37,13 @@ export class SharedCall<Result> {
   }
 
   /** @throws RequestError if the call fails, or this caller times out or is canceled. */
-  async wait({ timeoutMs, signal }: RequestLimits): Promise<Result> {
+  async wait(limits: RequestLimits): Promise<Result> {
+    const { signal } = limits;
+    const timeoutMs = (): number => timeoutOf(limits);
     const { call, promise } = this.#started;
     const { promise: gaveUp, reject } = deferred<never>();
     const onAbort = (): void => reject(canceledError());
-    const timer = atDeadline(this.#stack, timeoutMs, () => reject(call.overdue(timeoutMs)));
+    const timer = atTimeout(this.#stack, timeoutMs, () => reject(call.overdue(timeoutMs())));
     addAbortListener(signal, onAbort);
     if (signal?.aborted === true) onAbort();
     this.#waiting += 1;

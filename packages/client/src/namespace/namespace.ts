@@ -60,15 +60,17 @@ function removeFromChange({ revision, events }: WatchChange, prefix: KeyPrefix):
  */
 class PrefixedCalls implements ClientCalls {
   readonly context: CallContext;
-  readonly timeoutMs: number;
   readonly #outer: ClientCalls;
   readonly #prefix: KeyPrefix;
 
   constructor(outer: ClientCalls, prefix: KeyPrefix) {
     this.context = outer.context;
-    this.timeoutMs = outer.timeoutMs;
     this.#outer = outer;
     this.#prefix = prefix;
+  }
+
+  get timeoutMs(): number {
+    return this.#outer.timeoutMs;
   }
 
   write<Result>(

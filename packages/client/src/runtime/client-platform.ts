@@ -14,6 +14,8 @@ export interface ClientPlatform {
   readonly defaultCredentials?: () => string | undefined;
   /** Reports a misconfiguration that fails no request. */
   readonly warn?: (message: string) => void;
+  /** Called when a node turns out to have the setting `slow`. */
+  readonly onSlow?: () => void;
 }
 
 /** The real network, clock and random source. */

@@ -19,3 +19,17 @@ export function afterLong(stack: NetworkStack, delayMs: number, fn: () => void):
 export function atDeadline(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
   return afterLong(stack, delayMs, () => stack.soon(() => stack.soon(fn)));
 }
+
+/** Like {@link atDeadline}, for a timeout that may have grown by the time that it is due. */
+export function atTimeout(
+  stack: NetworkStack,
+  timeoutMs: () => number,
+  fn: () => void,
+): StackTimer {
+  const firstMs = timeoutMs();
+  let timer = afterLong(stack, firstMs, () => {
+    if (timeoutMs() > firstMs) timer = atDeadline(stack, timeoutMs() - firstMs, fn);
+    else stack.soon(() => stack.soon(fn));
+  });
+  return { cancel: () => timer.cancel(), unref: () => timer.unref() };
+}

@@ -5,8 +5,8 @@ import {
   removeAbortListener,
 } from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
-import { atDeadline } from "../runtime/long-timer.ts";
-import type { RequestLimits } from "../arguments/options-argument.ts";
+import { atTimeout } from "../runtime/long-timer.ts";
+import { type RequestLimits, limitsAfter, timeoutOf } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 
@@ -34,8 +34,9 @@ export class CallScope implements ClientPart {
     calls.add(this);
     this.left = limitsLeft(stack, limits);
     this.#calls = calls;
-    this.#timer = atDeadline(stack, limits.timeoutMs, () =>
-      fail("timeout", `did not finish within ${limits.timeoutMs} ms`),
+    const timeoutMs = (): number => timeoutOf(limits);
+    this.#timer = atTimeout(stack, timeoutMs, () =>
+      fail("timeout", `did not finish within ${timeoutMs()} ms`),
     );
     this.#source = limits.signal;
     this.#onAbort = () => fail("canceled", "was canceled by its abort signal");
@@ -102,12 +103,9 @@ export class CallScope implements ClientPart {
  * For a call that makes several requests: returns a function that gives the remaining timeout and
  * the signal.
  */
-export function limitsLeft(
-  stack: NetworkStack,
-  { timeoutMs, signal }: RequestLimits,
-): () => RequestLimits {
-  const deadline = stack.nowMs() + timeoutMs;
-  return () => ({ timeoutMs: Math.max(1, Math.ceil(deadline - stack.nowMs())), signal });
+export function limitsLeft(stack: NetworkStack, limits: RequestLimits): () => RequestLimits {
+  const beganMs = stack.nowMs();
+  return () => limitsAfter(limits, stack.nowMs() - beganMs);
 }
 
 /** `limits` as the options of a public method. */

@@ -1,3 +1,4 @@
+import { pacedMs } from "@quorate/wire";
 import type { CallContext } from "../connection/call.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 
@@ -17,7 +18,8 @@ export function awaitDisposal(context: CallContext, release: Promise<unknown>): 
     void overdueCounts.set(context, (overdueCounts.get(context) ?? 0) + count);
   return new Promise((resolve) => {
     let state: "waiting" | "overdue" | "settled" = "waiting";
-    const waitMs = (overdueCounts.get(context) ?? 0) > 0 ? 0 : DISPOSAL_WAIT_MS;
+    const fullMs = pacedMs(DISPOSAL_WAIT_MS, context.nodes.isSlow);
+    const waitMs = (overdueCounts.get(context) ?? 0) > 0 ? 0 : fullMs;
     const timer = atDeadline(context.platform.stack, waitMs, () => {
       if (state === "settled") return;
       state = "overdue";

@@ -9,6 +9,7 @@ import {
   PassedOptions,
   REQUEST_OPTIONS,
   type RequestLimits,
+  timeoutOf,
 } from "../arguments/options-argument.ts";
 import { printable } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -71,12 +72,12 @@ export class LeaseCalls {
     const leaseId = leaseArgument("leaseId", passed.get("leaseId") ?? newLeaseId(random));
     const limits = this.#calls.limitsOf(passed);
     const left = limitsLeft(stack, limits);
-    const endMs = stack.nowMs() + limits.timeoutMs;
+    const beganMs = stack.nowMs();
     const isStale = ({ sinceMs, ttlMs: grantedMs }: Renewal): boolean =>
       stack.nowMs() - sinceMs >= grantedMs * STALE_FRACTION;
     let granted = await this.#grant(leaseId, wantedMs, limits);
     // A grant that has waited for the cluster would otherwise return a lease that may have expired.
-    while (keepAlive && isStale(granted) && stack.nowMs() < endMs) {
+    while (keepAlive && isStale(granted) && stack.nowMs() < beganMs + timeoutOf(limits)) {
       const renewed = await this.#renewGranted(leaseId, left());
       granted = renewed.ttlMs === 0 ? await this.#grant(leaseId, wantedMs, left()) : renewed;
       if (granted === renewed) break;

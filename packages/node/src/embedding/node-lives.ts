@@ -1,4 +1,5 @@
 import type { NodeStatus } from "@quorate/client/lib";
+import { pacedMs } from "@quorate/wire";
 import type { QuorateServer } from "../server/server.ts";
 
 /** How a node that `quorate recover` has sealed starts again. */
@@ -36,7 +37,8 @@ export class NodeLives {
   }
 
   async caughtUp(leaderWaitMs: number): Promise<void> {
-    if (this.server !== null) return await this.server.caughtUp(leaderWaitMs);
+    if (this.server !== null)
+      return await this.server.caughtUp(pacedMs(leaderWaitMs, this.server.isSlow));
     throw this.#failure ?? new Error("this node is sealed for a recovery that has not finished");
   }
 

@@ -1,5 +1,5 @@
 import type { MemberAddress, NodeId, NodeStatus } from "@quorate/wire";
-import { clientHello } from "@quorate/wire";
+import { clientHello, pacedMs, isSlow } from "@quorate/wire";
 import type { Listener, ListenOptions, NetworkStack } from "@quorate/wire/net";
 import { NativeClients } from "../api/native/native-clients.ts";
 import { MemoryBudget } from "../budget/memory-budget.ts";
@@ -100,7 +100,8 @@ export function assembleJoiner(
 function joiningOf(options: AutoJoinOptions): { search: ClusterSearch; mayReplace: boolean } {
   const { nodeId, identity, initialCluster, security, stack, autoReplaceMs } = options;
   const hello = { ...clientHello(nodeId, identity.bootId), clusterId: identity.clusterId };
-  const caller = { dialer: security.dialer, stack, hello, timeoutMs: ASK_TIMEOUT_MS };
+  const timeoutMs = pacedMs(ASK_TIMEOUT_MS, isSlow(identity));
+  const caller = { dialer: security.dialer, stack, hello, timeoutMs };
   const seeds = initialCluster.map(({ address }) => address);
   const search = new ClusterSearch(caller, seeds, identity.address);
   return { search, mayReplace: autoReplaceMs !== 0 };

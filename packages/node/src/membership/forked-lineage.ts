@@ -1,4 +1,5 @@
 import type { Epoch, Hello, HelloRefused } from "@quorate/wire";
+import { pacedMs } from "@quorate/wire";
 import { describeCopy } from "../transport/copy-refusal.ts";
 import type { Participation } from "./participation.ts";
 import type { Replica } from "./replica.ts";
@@ -105,9 +106,12 @@ function firstFrom(epochs: readonly Epoch[], number: number): Epoch | undefined 
  * Reports whether a quorum confirms this node's leader soon. Knowing a leader is not enough: a node
  * that was paused or cut off still names its old one.
  */
-function confirmQuorum({ driver, clock }: Replica, done: (hasQuorum: boolean) => void): void {
+function confirmQuorum(
+  { driver, clock, config }: Replica,
+  done: (hasQuorum: boolean) => void,
+): void {
   const wait = { isOver: false };
-  const deadline = clock.after(QUORUM_WAIT_MS, () => {
+  const deadline = clock.after(pacedMs(QUORUM_WAIT_MS, config.slow), () => {
     wait.isOver = true;
     done(false);
   });

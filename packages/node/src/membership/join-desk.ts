@@ -1,5 +1,5 @@
 import type { Configuration, JoinReply, JoinRequest, MembersChange, NodeId } from "@quorate/wire";
-import { isProvisional, nameOfMember, TEXT_MAX_UNITS } from "@quorate/wire";
+import { isProvisional, nameOfMember, TEXT_MAX_UNITS, pacedMs } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
 import type { MemberProbe } from "./member-probe.ts";
@@ -164,9 +164,8 @@ export class JoinDesk {
   #isHeard(id: NodeId): boolean {
     const { identity, transport } = this.#node;
     const agoMs = transport.contact(id).lastContactMs;
-    return (
-      id === identity.nodeId || (agoMs !== null && agoMs < SWEEP_INTERVAL_MS && !this.#isSilent(id))
-    );
+    const recentMs = pacedMs(SWEEP_INTERVAL_MS, this.#node.config.slow);
+    return id === identity.nodeId || (agoMs !== null && agoMs < recentMs && !this.#isSilent(id));
   }
 
   #describeHeard(id: NodeId): string {

@@ -1,4 +1,5 @@
 import type { NodeStatus } from "@quorate/wire";
+import { pacedMs, isSlow } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { HttpReply } from "./http-port.ts";
 import type { MonitoredNode, Phase } from "./monitored-node.ts";
@@ -31,8 +32,10 @@ export class Probes {
     readyz: {
       data_corruption: (_phase, status) => (status === null ? null : whyCorrupt(status)),
       serializable_read: ({ kind }) => (kind === "serving" ? null : NOT_SERVING[kind]),
-      linearizable_read: (phase) =>
-        phase.kind === "serving" ? this.#read(phase.node) : NOT_SERVING[phase.kind],
+      linearizable_read: (phase, status) =>
+        phase.kind === "serving"
+          ? this.#read(phase.node, isSlow(status ?? {}))
+          : NOT_SERVING[phase.kind],
       non_learner: (_phase, status) => (status === null ? null : whyNoVoter(status)),
     },
   };
@@ -72,15 +75,16 @@ export class Probes {
   }
 
   /** Probes share a read, so that they cannot pile up on a node that does not catch up. */
-  #read(node: MonitoredNode): Promise<Failure> {
+  #read(node: MonitoredNode, slow: boolean): Promise<Failure> {
+    const waitMs = pacedMs(READ_DEADLINE_MS, slow);
     return new Promise((resolve) => {
       const finish = (failure: Failure): void => {
         deadline.cancel();
         this.#readers.delete(finish);
         resolve(failure);
       };
-      const late = `the node has not caught up with a leader in ${READ_DEADLINE_MS} ms`;
-      const deadline = this.#clock.after(READ_DEADLINE_MS, () => finish(late));
+      const late = `the node has not caught up with a leader in ${waitMs} ms`;
+      const deadline = this.#clock.after(waitMs, () => finish(late));
       this.#readers.add(finish);
       if (this.#isReading) return;
       this.#isReading = true;

@@ -14,6 +14,8 @@ export interface HandOverOptions {
   readonly driver: Pick<RaftDriver<unknown>, "view" | "transferLeadership">;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
+  /** Whether to give up at once, because no node is left to take over. */
+  readonly isAlone?: () => boolean;
   readonly log: Logger;
 }
 
@@ -33,6 +35,7 @@ export async function handOver(options: HandOverOptions): Promise<void> {
     const begunMs = clock.nowMs();
     const attempt = begin(driver);
     while (attempt.outcome === null) {
+      if (options.isAlone?.() === true) return;
       const isLate = clock.nowMs() - begunMs >= options.electionTimeoutMs;
       if (isLate && driver.view().role !== "leader") return;
       await pause(clock);

@@ -176,6 +176,7 @@ export class NodeAssembly implements MemberParts {
       () => clock.nowMs(),
       store,
       () => newestStampMs(this.driver),
+      this.identity.messageDelayMs,
     );
     this.proposer = new Proposer(this.driver, this.clusterClock, store, this.wallMs);
     this.access = new AccessControl(this);
@@ -229,6 +230,7 @@ export class NodeAssembly implements MemberParts {
       handshakes: this.handshakes,
       store,
       storeMaxBytes: this.config.storeLimits.maxBytes,
+      slow: this.config.slow,
       clock,
       random,
       log,

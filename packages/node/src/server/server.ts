@@ -307,6 +307,11 @@ export class QuorateServer {
     return this.#etcd?.address ?? null;
   }
 
+  /** Whether it has the setting `slow`. */
+  get isSlow(): boolean {
+    return this.#node.config.slow;
+  }
+
   /** The error that halted the server, or null. */
   get failure(): Error | null {
     return this.#failure;
@@ -467,10 +472,12 @@ export class QuorateServer {
     router.beginStop();
     this.#port?.stop();
     this.#joiner?.stop();
-    const { electionTimeoutMs } = this.#config;
+    const { electionTimeoutMs, slow = false } = this.#config;
+    // If all nodes stop together, a slow leader would wait for many seconds.
+    const isAlone = (): boolean => slow && !this.status().peers.some((peer) => peer.connected);
     await Promise.race([
       this.#halted.promise,
-      handOver({ driver, clock: this.#clock, electionTimeoutMs, log: this.#log }),
+      handOver({ driver, clock: this.#clock, electionTimeoutMs, isAlone, log: this.#log }),
     ]);
     await this.#node.stop();
     await this.#etcd?.close();

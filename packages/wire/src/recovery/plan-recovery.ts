@@ -21,6 +21,8 @@ export interface RecoveryTarget extends NodeCaller {
   readonly endpoints: readonly string[];
   /** The call fails after this long without progress. */
   readonly timeoutMs: number;
+  /** Lengthens the wait for a leader to step down, if the cluster is slow. */
+  readonly paced?: (usualMs: number) => number;
 }
 
 /**
@@ -35,7 +37,8 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
   for (;;) {
     const outcome = assess(await surveyNodes(caller, endpoints));
     if (!(outcome instanceof RecoveryError)) return outcome;
-    const waitMaxMs = Math.min(SETTLE_MS[outcome.code] ?? 0, timeoutMs);
+    const settleMs = SETTLE_MS[outcome.code] ?? 0;
+    const waitMaxMs = Math.min(target.paced?.(settleMs) ?? settleMs, timeoutMs);
     if (stack.nowMs() - beganMs >= waitMaxMs) throw outcome;
     await pause(caller);
   }

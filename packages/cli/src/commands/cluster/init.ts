@@ -17,6 +17,7 @@ import { addPastPointOptions, type PastPointFlags } from "../../input/past-point
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 type Failures = Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>>;
 
@@ -45,14 +46,12 @@ type Job = Pick<InitOptions, "endpoints" | "members" | "timeoutMs"> & {
   readonly clusterId: string | null;
 };
 
-function jobOf(context: CommandContext, hasTimeout: boolean): Job {
-  const { options, environment } = context;
-  const isGiven = hasTimeout || (environment["QUORATE_TIMEOUT"] ?? "") !== "";
+function jobOf(context: CommandContext): Job {
   const { endpoints, members, clusterId = null } = resolveTarget(context);
   return {
     endpoints,
     members: members?.map(({ name, address }) => ({ id: name, address })),
-    timeoutMs: isGiven ? options.timeoutMs : TIMEOUT_DEFAULT_MS,
+    timeoutMs: context.options.givenTimeoutMs ?? paced(TIMEOUT_DEFAULT_MS),
     clusterId,
   };
 }
@@ -121,7 +120,6 @@ async function restore(
 }
 
 export function addInitCommand({ program, act }: CommandLine): void {
-  const hasTimeout = (): boolean => program.getOptionValueSource("timeout") !== "default";
   const command = program
     .command("init")
     .summary("form a cluster from newly started nodes")
@@ -131,7 +129,7 @@ export function addInitCommand({ program, act }: CommandLine): void {
     .addHelpText("after", EXAMPLES)
     .action((flags: PastPointFlags & { readonly from?: string }) =>
       act(async (context) => {
-        const job = jobOf(context, hasTimeout());
+        const job = jobOf(context);
         const backup = await openBackupArgument(context, flags);
         await (backup === null
           ? init(context, job)

@@ -15,6 +15,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 const DESCRIPTION =
   "Plans the recovery of a cluster that has lost its majority for good. Without flags it changes " +
@@ -85,6 +86,7 @@ function recoveryTarget(target: Target, timeoutMs: number): RecoveryTarget {
     hello: { ...hello, clusterId: target.clusterId ?? null },
     endpoints: [...target.endpoints, ...local],
     timeoutMs,
+    paced,
   };
 }
 
@@ -148,18 +150,12 @@ async function cancel({ printer }: CommandContext, target: RecoveryTarget): Prom
   printer.document("RecoveryCancelled", { unsealed });
 }
 
-async function recover(
-  context: CommandContext,
-  flags: RecoverFlags,
-  hasTimeout: boolean,
-): Promise<void> {
+async function recover(context: CommandContext, flags: RecoverFlags): Promise<void> {
   if (flags.apply === undefined && (flags.lost ?? flags.save) !== undefined) {
     throw new CommandError("usage", "--lost and --save need --apply", { try: [PLAN_AGAIN] });
   }
-  const { options, environment } = context;
-  const isGiven = hasTimeout || (environment["QUORATE_TIMEOUT"] ?? "") !== "";
-  const timeoutMs = isGiven ? options.timeoutMs : TIMEOUT_DEFAULT_MS;
   const target = resolveTarget(context);
+  const timeoutMs = context.options.givenTimeoutMs ?? paced(TIMEOUT_DEFAULT_MS);
   try {
     if (flags.apply !== undefined) await apply(context, target, timeoutMs, flags);
     else if (flags.cancel === true) await cancel(context, recoveryTarget(target, timeoutMs));
@@ -172,7 +168,6 @@ async function recover(
 }
 
 export function addRecoverCommand({ program, act }: CommandLine): void {
-  const hasTimeout = (): boolean => program.getOptionValueSource("timeout") !== "default";
   program
     .command("recover")
     .summary("recover a cluster that has lost its majority")
@@ -187,5 +182,5 @@ export function addRecoverCommand({ program, act }: CommandLine): void {
       ).conflicts("apply"),
     )
     .addHelpText("after", EXAMPLES)
-    .action((flags: RecoverFlags) => act((context) => recover(context, flags, hasTimeout())));
+    .action((flags: RecoverFlags) => act((context) => recover(context, flags)));
 }

@@ -54,7 +54,7 @@ const UNMET: Readonly<Record<Awaited, string>> = {
 };
 
 async function waitFor(context: CommandContext, target: Target, wait: Awaited): Promise<void> {
-  const { timeoutMs } = context.options;
+  const { options } = context;
   await using monitor = new ClusterMonitor(target);
   const check = new RestartCheck();
   const obstacles = (report: ClusterReport): string[] => {
@@ -71,7 +71,12 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
   const isMet = (report: ClusterReport): boolean => obstacles(report).length === 0;
   // One misconfigured node must not end the wait for the others.
   const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
-  const ended = await monitor.until((now) => (isOver(now) ? now : null), timeoutMs, null);
+  const until = (waitMs: number): Promise<ClusterReport | null> =>
+    monitor.until((now) => (isOver(now) ? now : null), waitMs, null);
+  // The default grows if the nodes turn out to be slow.
+  const firstMs = options.timeoutMs;
+  const ended = (await until(firstMs)) ?? (await until(options.timeoutMs - firstMs));
+  const { timeoutMs } = options;
   const report = ended ?? monitor.report();
   if (isMet(report)) return;
   refuseIfDenied(target, report);

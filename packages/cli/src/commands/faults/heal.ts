@@ -20,6 +20,7 @@ import {
   refuseDenied,
   reportsOf,
 } from "../../target/observed-cluster.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 const HEAL_EXAMPLES = `
 Examples:
@@ -63,7 +64,7 @@ async function reportAfter(
   await using monitor = new ClusterMonitor(target);
   const found = await monitor.until(
     (now) => (monitor.hasHeardAll() && haveRejoined(now, healed) ? now : null),
-    Math.min(REJOIN_MAX_MS, context.options.timeoutMs),
+    Math.min(paced(REJOIN_MAX_MS), context.options.timeoutMs),
     null,
   );
   return found ?? monitor.report();

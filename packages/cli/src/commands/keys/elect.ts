@@ -7,7 +7,7 @@ import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
-import { holderTtlOption } from "../../keys/lease-arguments.ts";
+import { holderTtlOption, holderTtlMs } from "../../keys/lease-arguments.ts";
 import { heldUntil, requireCluster } from "./lock.ts";
 
 const EXAMPLES = `
@@ -21,7 +21,7 @@ candidate outlasts any outage, whatever --timeout says.
 
 interface ElectFlags {
   readonly listen: boolean;
-  readonly ttl: number;
+  readonly ttl: number | null;
 }
 
 interface LeaderFacts {
@@ -50,12 +50,13 @@ function lead(
   context: CommandContext,
   name: Uint8Array,
   value: Uint8Array,
-  ttlMs: number,
+  ttl: number | null,
 ): Promise<void> {
   const interrupted = context.interrupts.claim();
   return requestKeys(context, { isWrite: true }, async (client) => {
     try {
       await requireCluster(client, name, interrupted);
+      const ttlMs = holderTtlMs(ttl);
       await using leadership = await client.campaign(name, value, { ttlMs, signal: interrupted });
       const { key, token, signal } = leadership;
       await printLeader(context, { key, value, token });

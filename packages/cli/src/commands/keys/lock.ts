@@ -12,7 +12,7 @@ import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
 import { requestKeys } from "../../target/request.ts";
-import { holderTtlOption } from "../../keys/lease-arguments.ts";
+import { holderTtlOption, holderTtlMs } from "../../keys/lease-arguments.ts";
 
 const EXAMPLES = `
 Examples:
@@ -29,7 +29,7 @@ reject any token lower than the highest it has seen.
 `;
 
 interface LockFlags {
-  readonly ttl: number;
+  readonly ttl: number | null;
   readonly grace: number;
 }
 
@@ -45,7 +45,7 @@ async function lock(
     let held: Lock;
     try {
       await requireCluster(client, name, interrupted);
-      held = await client.lock(name, { ttlMs: ttl, signal: interrupted });
+      held = await client.lock(name, { ttlMs: holderTtlMs(ttl), signal: interrupted });
     } catch (error) {
       interrupted.throwIfAborted();
       throw error;

@@ -23,7 +23,7 @@ Examples:
 interface DownOptions {
   readonly purge: boolean;
   readonly yes: boolean;
-  readonly grace: number;
+  readonly grace: number | null;
 }
 
 /** A node that was stopped, and whether it had to be killed. */
@@ -46,7 +46,7 @@ async function findLostProcesses(cluster: LocalCluster): Promise<void> {
 /** Stops all nodes concurrently: SIGTERM, then SIGKILL after `graceMs`. */
 export async function stopAll(
   cluster: LocalCluster,
-  graceMs: number,
+  graceMs: number | null,
   reason: string,
 ): Promise<StoppedNode[]> {
   await findLostProcesses(cluster);

@@ -23,8 +23,6 @@ import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { stopAll } from "./down.ts";
 import { printKept } from "../../target/local-nodes.ts";
 
-const STOP_GRACE_MS = 5_000;
-
 /** Asks before an existing cluster is replaced. */
 export async function confirmRemoval(
   context: CommandContext,
@@ -58,7 +56,7 @@ export async function removeOld(
   if (old.keyPath !== null && shape.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
-  await stopAll(old, STOP_GRACE_MS, "quorate up --fresh");
+  await stopAll(old, null, "quorate up --fresh");
   if (shape.restoreFrom === undefined) {
     printDeleted(context, name, old.delete());
     return shape;
@@ -90,7 +88,7 @@ export async function settleOld(context: CommandContext, given: string): Promise
   const current = LocalCluster.open(stateRoot, name);
   // Nodes that have not moved yet are found by their logs, as the old cluster itself.
   if (current !== null && current.file.clusterId !== old.file.clusterId) {
-    if (foundedCount(current.file) === 0) await stopAll(current, STOP_GRACE_MS, "quorate up");
+    if (foundedCount(current.file) === 0) await stopAll(current, null, "quorate up");
     // Only now is it certain: a node may have founded it while it was being stopped.
     if (foundedCount(current.file) > 0) return false;
     current.delete();

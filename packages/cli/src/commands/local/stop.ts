@@ -32,7 +32,7 @@ Examples:
 `;
 
 interface StopOptions {
-  readonly grace: number;
+  readonly grace: number | null;
 }
 
 /** Resolves selectors to node ids, querying roles only if a selector needs them. */
@@ -50,7 +50,7 @@ async function stopNodes(
   context: CommandContext,
   cluster: LocalCluster,
   ids: readonly NodeId[],
-  graceMs: number,
+  graceMs: number | null,
 ): Promise<{ id: NodeId; ending: string }[]> {
   return await Promise.all(
     ids.map(async (id) => {

@@ -24,6 +24,7 @@ import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
 import { LOCAL_HOST } from "../../local-cluster/create.ts";
 import { firstTakenPort, PORT_MAX } from "../../local-cluster/processes/ports.ts";
 import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
 Examples:
@@ -127,7 +128,7 @@ async function waitForVote(
     // Until the node has been seen staging, a report without it may simply be out of date.
     return admission.kind === "voter" || wasStaging ? admission : null;
   };
-  const stallMs = totalMs === null ? STALL_TIMEOUT_MS : Infinity;
+  const stallMs = totalMs === null ? paced(STALL_TIMEOUT_MS) : Infinity;
   const { found } = await monitor.untilOrStalled(check, { stallMs, totalMs }, null);
   const report = monitor.report();
   const tookMs = performance.now() - began;

@@ -23,6 +23,7 @@ import {
 } from "../../target/local-nodes.ts";
 import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
 import { selectLocal } from "../local/stop.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
 Examples:
@@ -33,21 +34,20 @@ Examples:
 The node is removed from the membership first, and then stopped. Its name cannot be reused.
 `;
 
-const GRACE_DEFAULT_MS = 5_000;
 const REMOVAL_TIMEOUT_MS = 30_000;
 
 export interface RemoveNodeOptions {
   readonly force: boolean;
   readonly purge: boolean;
   readonly yes: boolean;
-  readonly grace: number;
+  readonly grace: number | null;
 }
 
 export const KEEP_DATA: RemoveNodeOptions = {
   force: false,
   purge: false,
   yes: true,
-  grace: GRACE_DEFAULT_MS,
+  grace: null,
 };
 
 /** Queries the nodes directly, because a status stream may lag slightly. */
@@ -65,9 +65,9 @@ async function waitUntilRemoved(
   await using monitor = new ClusterMonitor(targetOf(cluster));
   const check = (report: ClusterReport): ClusterReport | null =>
     isRemoved(report, id) ? report : null;
-  const report = await monitor.until(check, REMOVAL_TIMEOUT_MS, null);
+  const report = await monitor.until(check, paced(REMOVAL_TIMEOUT_MS), null);
   if (report === null) {
-    const waited = formatDuration(REMOVAL_TIMEOUT_MS);
+    const waited = formatDuration(paced(REMOVAL_TIMEOUT_MS));
     throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
       why: [describeMargin(monitor.report())],
       try: ["quorate member list", `quorate remove-node ${id}`],

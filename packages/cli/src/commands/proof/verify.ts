@@ -33,6 +33,7 @@ import type { FaultKind, FaultTarget } from "../../verify/faults/fault-kind.ts";
 import { KillFault, PauseFault } from "../../verify/faults/process-faults.ts";
 import { PartitionFault } from "../../verify/faults/partition.ts";
 import { verifyCluster, type VerifyPhase, type VerifyReport } from "../../verify/verify-run.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
 Examples:
@@ -62,7 +63,7 @@ interface VerifyFlags {
   readonly faults: readonly string[] | null;
   readonly clients: number;
   readonly rate: number;
-  readonly minRate: number;
+  readonly minRate: number | null;
   readonly seed?: number;
   readonly history?: string;
 }
@@ -70,6 +71,7 @@ interface VerifyFlags {
 /** The checker holds the whole history in memory. */
 const OPERATIONS_MAX = 500_000;
 
+const MIN_RATE = 10;
 const STATES_PER_SECOND = 10;
 /** Upper bound for a random seed, which should be short enough to retype. */
 const SEED_MAX = 999_999_999;
@@ -140,7 +142,7 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Op
   };
   const { found } = await monitor.untilOrStalled(
     (now) => (isSettled(now) ? true : null),
-    { stallMs: STALL_TIMEOUT_MS, totalMs: null },
+    { stallMs: paced(STALL_TIMEOUT_MS), totalMs: null },
     null,
   );
   if (found === null) {
@@ -226,7 +228,7 @@ async function runVerify(
       clients: flags.clients,
       seed,
       ratePerSecond: ratePerSecond(context, flags),
-      okPerSecondMin: flags.minRate,
+      okPerSecondMin: flags.minRate ?? MIN_RATE / paced(1),
       historyPath,
       signal: context.interrupts.claim(),
       onFault: (record, stage) => {
@@ -305,11 +307,10 @@ export function addVerifyCommand({ program, act }: CommandLine): void {
         .default(1_000, "1,000")
         .argParser(wholeNumberArgument("--rate", 0, 1_000_000)),
     )
-    .option(
-      "--min-rate <n>",
-      "fail if fewer operations per second succeed",
-      wholeNumberArgument("--min-rate", 0, 1_000_000),
-      10,
+    .addOption(
+      new Option("--min-rate <n>", "fail if fewer operations per second succeed")
+        .default(null, String(MIN_RATE))
+        .argParser(wholeNumberArgument("--min-rate", 0, 1_000_000)),
     )
     .option(
       "--seed <n>",

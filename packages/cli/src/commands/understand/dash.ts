@@ -55,7 +55,6 @@ interface DashFlags {
   readonly at?: number;
 }
 
-const STOP_GRACE_MS = 5_000;
 const REASON = "quorate dash";
 
 /** Converts a local node's report to the dashboard's model. */
@@ -150,7 +149,7 @@ export function localActionsOf(
     restart: (id) =>
       attempt(() =>
         withLock(cluster, async (held) => {
-          await cluster.stop(id, STOP_GRACE_MS, REASON);
+          await cluster.stop(id, null, REASON);
           return await launch(cluster, id, held);
         }),
       ),

@@ -1,4 +1,5 @@
 import { type Lease, type QuorateClient, RequestError } from "@quorate/client/lib";
+import { paced } from "../../connection/connection-settings.ts";
 
 /** Keys are `PREFIX/LEASE-ID/NUMBER`. The id is random, so no existing key is overwritten. */
 export const LOAD_PREFIX = "quorate-demo-load/";
@@ -15,13 +16,13 @@ const IN_FLIGHT_MAX = 4;
 const LEASE_TTL_MS = 10_000;
 
 /** Longer than a failover. It also bounds how long quitting waits for the lease's revocation. */
-const LIMITS = { timeoutMs: 1_000 } as const;
+const limits = (): { timeoutMs: number } => ({ timeoutMs: paced(1_000) });
 
 /** One period of load, from its start to its stop. */
 class Run {
   readonly #client: QuorateClient;
   readonly #stopped = new AbortController();
-  readonly #timer = setInterval(() => void this.#send(), 1000 / LOAD_RATE);
+  readonly #timer = setInterval(() => void this.#send(), paced(1000) / LOAD_RATE);
   #lease: Lease | null = null;
   #granting: Promise<void> | null = null;
   #inFlight = 0;
@@ -36,7 +37,7 @@ class Run {
     clearInterval(this.#timer);
     this.#stopped.abort();
     await this.#granting;
-    await this.#lease?.revoke(LIMITS).catch(ignoreFailure);
+    await this.#lease?.revoke(limits()).catch(ignoreFailure);
   }
 
   async #send(): Promise<void> {
@@ -49,7 +50,7 @@ class Run {
     this.#inFlight += 1;
     this.#sent += 1;
     const key = `${LOAD_PREFIX}${lease.id}/${String(this.#sent % KEYS).padStart(2, "0")}`;
-    const options = { ...LIMITS, signal: this.#stopped.signal };
+    const options = { ...limits(), signal: this.#stopped.signal };
     await this.#client
       .put(key, String(this.#sent), { ...options, lease })
       .then(() => this.#client.get(key, options))
@@ -60,7 +61,7 @@ class Run {
   /** Also replaces a lease that was lost while the cluster had no quorum. */
   async #grant(): Promise<void> {
     this.#lease =
-      (await this.#client.grantLease(LEASE_TTL_MS, LIMITS).catch(ignoreFailure)) ?? null;
+      (await this.#client.grantLease(paced(LEASE_TTL_MS), limits()).catch(ignoreFailure)) ?? null;
     this.#granting = null;
   }
 }

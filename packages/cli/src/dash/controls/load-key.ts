@@ -3,6 +3,7 @@ import { changesRefused } from "./actions.ts";
 import { LOAD_PREFIX, LOAD_RATE } from "./demo-load.ts";
 import type { UiState } from "./ui-state.ts";
 import type { Situation } from "./cluster-actions.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 /** Why the key is disabled, or null. A running load can always be stopped. */
 export function loadRefused({ ui, view, permissions }: Situation): string | null {
@@ -22,7 +23,7 @@ export function toggleLoad(facts: Situation): Partial<UiState> {
   if (why !== null) return { message: { severity: "warning", text: why } };
   const isLoadRunning = !facts.ui.isLoadRunning;
   const text = isLoadRunning
-    ? `up to ${LOAD_RATE} writes and reads per second under ${LOAD_PREFIX}`
+    ? `up to ${LOAD_RATE / paced(1)} writes and reads per second under ${LOAD_PREFIX}`
     : "demo load stopped; its keys end with their lease";
   return { isLoadRunning, message: { severity: "info", text } };
 }

@@ -8,6 +8,7 @@ import {
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 import type { NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 export interface ShownKey {
   readonly key: string;
@@ -47,6 +48,7 @@ export const NO_LOOKUPS: Lookups = { nodeId: null, entries: null, keys: null, pr
 /** Enough rows for the tallest screen. */
 const ROWS = 56;
 export const KEYS_MAX = 1000;
+const HISTORY_TIMEOUT_MS = 1_000;
 const SHOWN_MAX_BYTES = 200;
 /** Limit on the values that one lookup fetches. The next lookup fetches the rest. */
 const FETCHED_MAX_BYTES = 1024 * 1024;
@@ -141,7 +143,10 @@ async function lookUpHistory(
   key: Uint8Array,
   anchor: number | null,
 ): Promise<ShownHistory> {
-  const stream = client.history(key, { limit: Math.min(KEYS_MAX, (anchor ?? 0) + ROWS) });
+  const stream = client.history(key, {
+    limit: Math.min(KEYS_MAX, (anchor ?? 0) + ROWS),
+    timeoutMs: paced(HISTORY_TIMEOUT_MS),
+  });
   const changes: ShownChange[] = [];
   for await (const { revision, time, user, type, value } of stream) {
     changes.push({ revision, time, user, type, value: shown(value) });

@@ -7,6 +7,7 @@ import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-k
 import type { PartitionedCluster, PartitionShape } from "./partition-shapes.ts";
 import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";
 import { Rotation } from "./rotation.ts";
+import { paced } from "../../connection/connection-settings.ts";
 
 /** A partition expires by itself after this, which is longer than any is held. */
 const TTL_MS = 60_000;
@@ -40,7 +41,7 @@ export class PartitionFault implements FaultKind {
     const { shape, cuts } = this.#choose({ leader, ids, dice });
     const missed = (why: string): FaultEvent => ({ kind: "missed", shape, why });
     this.#isCut = true;
-    const outcomes = await setCuts(target.client, target.nodes, cuts, TTL_MS);
+    const outcomes = await setCuts(target.client, target.nodes, cuts, paced(TTL_MS));
     const accepted = outcomes.filter(({ error }) => error === null).length;
     if (accepted === 0) return missed("no node accepted the fault");
     const proof = await awaitEffect(context, leader, cuts);
@@ -85,7 +86,7 @@ async function awaitEffect(
   leader: NodeId,
   cuts: readonly LinkCut[],
 ): Promise<string | null> {
-  const deadline = performance.now() + EFFECT_WAIT_MS;
+  const deadline = performance.now() + paced(EFFECT_WAIT_MS);
   while (performance.now() < deadline && !signal.aborted) {
     const statuses = await askAll(target);
     const reported = cutsIn(statuses);

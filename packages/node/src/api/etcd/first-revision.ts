@@ -1,5 +1,6 @@
 import type { MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdError, METHODS } from "@quorate/wire/etcd";
+import { pacedMs } from "@quorate/wire";
 import type { NodeParts } from "./node-parts.ts";
 import type { Call, Handlers } from "./rpc.ts";
 
@@ -11,7 +12,7 @@ const NOT_BEGUN =
   "quorate: the store is not ready for etcd's clients: that needs a leader, and every member up " +
   "once with a version that supports this API";
 
-type Parts = Pick<NodeParts, "clock"> & { readonly store: { readonly revision: number } };
+type Parts = Pick<NodeParts, "clock" | "slow"> & { readonly store: { readonly revision: number } };
 type AnyHandler = (...parameters: unknown[]) => Promise<unknown>;
 
 /**
@@ -30,8 +31,8 @@ export function fromFirstRevision(parts: Parts, handlers: Partial<Handlers>): Pa
   return Object.fromEntries(entries) as Partial<Handlers>;
 }
 
-async function firstRevision({ store, clock }: Parts, call: Call): Promise<void> {
-  const endMs = clock.nowMs() + WAIT_MAX_MS;
+async function firstRevision({ store, clock, slow }: Parts, call: Call): Promise<void> {
+  const endMs = clock.nowMs() + pacedMs(WAIT_MAX_MS, slow);
   while (store.revision === 0) {
     if (call.isEnded || clock.nowMs() >= endMs) throw new EtcdError(Code.unavailable, NOT_BEGUN);
     await new Promise<void>((resolve) => void clock.after(POLL_MS, resolve));

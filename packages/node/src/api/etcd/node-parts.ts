@@ -20,6 +20,8 @@ export interface NodeParts {
   >;
   /** The quota of the store. */
   readonly storeMaxBytes: number;
+  /** The setting of that name. */
+  readonly slow?: boolean;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;
   /** In ms since 1970. */

@@ -6,6 +6,7 @@ import type {
   Principal,
   LogEntry,
 } from "@quorate/wire";
+import { pacedMs } from "@quorate/wire";
 import type { Account } from "../../budget/account.ts";
 import type { AccessState } from "../../kv/access/access-state.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
@@ -108,7 +109,8 @@ export class AccessControl {
         timeout.cancel();
         for (const waiter of batch.splice(0)) waiter(isCaughtUp);
       };
-      const timeout = clock.after(CATCH_UP_MAX_MS, () => finish(false));
+      const waitMs = pacedMs(CATCH_UP_MAX_MS, this.#node.config.slow);
+      const timeout = clock.after(waitMs, () => finish(false));
       // Deferred, because the driver may be in the middle of applying entries.
       driver.readIndex(({ kind }) => clock.soon(() => finish(kind === "ready")));
     });

@@ -5,6 +5,7 @@ import type {
   RangeRequest,
   RevisionAtRequest,
 } from "@quorate/wire";
+import { pacedMs } from "@quorate/wire";
 import { hasFeature } from "../../kv/primitives/features.ts";
 import { isKeySize } from "../../kv/commands/kv-command.ts";
 import type { ReadOutcome } from "../../driver/driver-outcomes.ts";
@@ -116,7 +117,8 @@ export class ReadRequests {
       read();
       return;
     }
-    this.#waits.add(minRevision, REVISION_TIMEOUT_MS, (isReached) => {
+    const waitMs = pacedMs(REVISION_TIMEOUT_MS, this.#node.config.slow);
+    this.#waits.add(minRevision, waitMs, (isReached) => {
       const message = `this node is at revision ${store.revision}, and has not reached ${minRevision} yet; retry, or use another node`;
       if (isReached) read();
       else done({ code: "behind", message });

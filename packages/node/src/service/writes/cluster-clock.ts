@@ -27,7 +27,7 @@ export class ClusterClock {
   readonly #nowMs: () => number;
   readonly #store: Store;
   readonly #newestStampMs: () => number | null;
-  readonly #outages = new Outages();
+  readonly #outages: Outages;
   #receivedMs: number;
   /** Null before the first step. */
   #currentTerm: Term | null = null;
@@ -43,7 +43,13 @@ export class ClusterClock {
   #workingTimeMs = 0;
 
   /** `newestMs` returns the timestamp of the newest command in the log, or null. */
-  constructor(nowMs: () => number, store: Store, newestMs: () => number | null) {
+  constructor(
+    nowMs: () => number,
+    store: Store,
+    newestMs: () => number | null,
+    messageDelayMs = 0,
+  ) {
+    this.#outages = new Outages(messageDelayMs);
     this.#nowMs = nowMs;
     this.#store = store;
     this.#newestStampMs = newestMs;
@@ -126,7 +132,7 @@ export class ClusterClock {
     else if (this.#outages.includes(downMs, nowMs)) {
       this.#workingTimeMs = this.#setBack(newestMs, downMs);
     } else {
-      const countedMs = Math.max(0, silentMs - downMs + Outages.chargedMs(downMs));
+      const countedMs = Math.max(0, silentMs - downMs + this.#outages.chargedMs(downMs));
       this.#workingTimeMs = newestMs + Math.min(countedMs, IDLE_MAX_MS);
     }
     this.#outages.ended(downMs, nowMs);
@@ -142,7 +148,7 @@ export class ClusterClock {
     const downMs = nowMs - this.#workingMs;
     const timeMs = this.#outages.includes(downMs, nowMs)
       ? this.#setBack(this.#workingTimeMs, downMs)
-      : this.#workingTimeMs + Outages.chargedMs(downMs);
+      : this.#workingTimeMs + this.#outages.chargedMs(downMs);
     // Without leases, a grace period would only prolong those that are granted next.
     const { clusterTimeMs, leaseCount } = this.#store;
     const graceMaxMs = this.#isCaughtUp && leaseCount === 0 ? 0 : GRACE_MAX_MS;

@@ -15,6 +15,12 @@ const SHORT_OUTAGE_INTERVAL_MS = 60_000;
 export class Outages {
   /** When the allowance for short outages is full again. */
   #refilledMs = -Infinity;
+  readonly #minMs: number;
+
+  /** With the setting `slow`, every commit takes two message delays, and that is no outage. */
+  constructor(messageDelayMs: number) {
+    this.#minMs = OUTAGE_MIN_MS + 2 * messageDelayMs;
+  }
 
   /** Clients that back off exponentially retry within about as long as they have already failed. */
   static graceMs(downMs: number): number {
@@ -22,8 +28,8 @@ export class Outages {
   }
 
   /** How much of any other period counts: enough that time moves on, too little to end a renewed lease. */
-  static chargedMs(downMs: number): number {
-    return Math.min(downMs, OUTAGE_MIN_MS);
+  chargedMs(downMs: number): number {
+    return Math.min(downMs, this.#minMs);
   }
 
   /** A restarted node does not know how many were excused, so it begins without an allowance. */
@@ -33,7 +39,7 @@ export class Outages {
 
   /** Whether the `downMs` before `nowMs` are an outage. */
   includes(downMs: number, nowMs: number): boolean {
-    if (downMs <= OUTAGE_MIN_MS) return false;
+    if (downMs <= this.#minMs) return false;
     const hasAllowance =
       this.#refilledMs - nowMs <= (SHORT_OUTAGES_MAX - 1) * SHORT_OUTAGE_INTERVAL_MS;
     return hasAllowance || downMs > SHORT_OUTAGE_MAX_MS;

@@ -1,5 +1,5 @@
 import type { ErrorReply } from "@quorate/wire";
-import { CLIENT_REQUESTS } from "@quorate/wire";
+import { CLIENT_REQUESTS, pacedMs } from "@quorate/wire";
 import type { EtcdError } from "@quorate/wire/etcd";
 import type { Caller } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
@@ -45,7 +45,7 @@ export class Retries {
     this.#request = request;
     this.#caller = caller;
     this.#call = call;
-    this.#giveUpMs = call.deadlineMs ?? parts.clock.nowMs() + RETRY_MAX_MS;
+    this.#giveUpMs = call.deadlineMs ?? parts.clock.nowMs() + pacedMs(RETRY_MAX_MS, parts.slow);
   }
 
   /** Resolves when the request is to be sent again. @throws EtcdError if it is not. */
