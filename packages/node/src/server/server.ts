@@ -177,6 +177,7 @@ function raftConfigOf(config: NodeConfig): RaftConfig {
     heartbeatTicks: heartbeatIntervalMs / tickIntervalMs,
     electionTicks: electionTimeoutMs / tickIntervalMs,
     leaseReads,
+    ...(config.slow === true ? { plainElections: true } : {}),
     trailingEntries,
   };
 }

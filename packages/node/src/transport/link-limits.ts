@@ -15,9 +15,6 @@ export interface PeerLinkLimits {
   readonly farewellMs: number;
   /** Maximum bytes queued for the peer. Further messages are dropped. */
   readonly queueMaxBytes: number;
-  /**
-   * For the setting `slow`: each Raft message is held this long on arrival, and a closed port is no
-   * evidence of a failure, because that news would overtake the peer's last messages.
-   */
+  /** For the setting `slow`: each Raft message is held this long on arrival. */
   readonly messageDelayMs?: number;
 }

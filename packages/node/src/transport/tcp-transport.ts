@@ -362,7 +362,7 @@ export class TcpTransport implements Transport {
           const { wanted } = peer;
           if (wanted !== null && wanted !== remoteAddress) onElsewhere?.(id, remoteAddress, wanted);
         },
-        onDown: (refused) => this.#handlers?.onPeerDown(id, refused && this.#travel === null),
+        onDown: (refused) => this.#handlers?.onPeerDown(id, refused),
         onMissed: () => {
           const { wanted } = peer;
           if (wanted !== null && this.#inbound.noteMissed(id)) onElsewhere?.(id, null, wanted);
