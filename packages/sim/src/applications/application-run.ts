@@ -110,7 +110,30 @@ async function checkSpecialCluster(stage: Stage): Promise<void> {
     await checkSlowMember(stage);
   } else if (stage.random.fork("lacks a founder").chance(MISSING_FOUNDER_CHANCE)) {
     await checkMissingFounder(stage);
+  } else {
+    await checkLoneStranger(stage);
   }
+}
+
+/** While a cluster is down, another with the same id has one of its three addresses. */
+async function checkLoneStranger(stage: Stage): Promise<void> {
+  const own = new Deployment(stage, { name: "own", hosts: ["own1", "own2", "own3"] });
+  own.start();
+  const { endpoints } = own;
+  const user = new SimProgram("loyal", stage, stage.random.fork("loyal"), { endpoints });
+  let isDone = false;
+  user.run(async () => {
+    if (!((await settled(user.client.put("k", "v"))) instanceof Error)) {
+      own.stop();
+      new Deployment(stage, { name: "stranger", hosts: ["own1"], clusterId: "own" }).start();
+      // A call during which the client changes its lineage fails anyway.
+      await settled(user.client.get("k"));
+      const read = await settled(user.client.get("k"));
+      requireInvariant(read instanceof Error, "One History", () => "a client followed a stranger");
+    }
+    isDone = true;
+  });
+  await stage.runUntil(() => isDone, LIVENESS_LIMIT_MS);
 }
 
 /**
