@@ -118,7 +118,7 @@ async function runInk(runtime: DashRuntime, options: DashOptions): Promise<numbe
     stdout.off("error", onError);
   }
   const code = await ending;
-  const hasOwnNodes = (options.replay ?? options.narration) === undefined;
+  const hasOwnNodes = (options.replay ?? options.narration ?? options.guide) === undefined;
   if (hasOwnNodes && code !== "tour") await write(stdout, farewell(options));
   return code;
 }

@@ -1,5 +1,6 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import type { AimedFault, NodeStatus } from "@quorate/wire";
+import { LiveTraces } from "./live/live-traces.ts";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
 import { Dashboard } from "./controller/dashboard.ts";
 import type { ExitReason } from "./controller/dashboard-options.ts";
@@ -31,6 +32,7 @@ export class DashRuntime {
   readonly #hasPast: boolean;
   readonly #episodes: LiveEpisodes;
   readonly #lookupClient = new LookupClient(() => streamClient(this.#options.endpoints));
+  readonly #traces = new LiveTraces((address) => this.#connected().inspect(address), nowMs);
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   #client: QuorateClient | null = null;
@@ -54,6 +56,8 @@ export class DashRuntime {
     this.dashboard = new Dashboard({
       ...options,
       episodes: options.replay?.episodes ?? this.#episodes,
+      traces: this.#traces,
+      expireTimer: (address) => this.#connected().inspect(address).expireTimer(),
       hasKeys: !options.once && options.stdin.isTTY,
       write: (key, value) => writeKey(this.#connected(), key, value),
       nowMs,
@@ -72,7 +76,7 @@ export class DashRuntime {
   async open(): Promise<void> {
     const { dashboard } = this;
     const frameMs = 1000 / this.#options.fps;
-    this.#timers.push(setInterval(() => dashboard.player.animate(frameMs), frameMs));
+    this.#timers.push(setInterval(() => this.#animate(frameMs), frameMs));
     if (this.#options.replay !== undefined) {
       this.#timers.push(setInterval(() => dashboard.play(CLOCK_INTERVAL_MS), CLOCK_INTERVAL_MS));
       return;
@@ -112,6 +116,12 @@ export class DashRuntime {
       this.#options.stderr.write("Waiting for the running command to finish.\n");
     }
     await commandsEnded;
+  }
+
+  #animate(frameMs: number): void {
+    const { once, replay } = this.#options;
+    if (this.#hasPast && !once && replay === undefined) this.#traces.poll(this.dashboard.cluster);
+    this.dashboard.animate(frameMs, this.#traces.isFollowing);
   }
 
   #connected(): QuorateClient {

@@ -25,6 +25,8 @@ export interface Cast {
   };
   /** Gets a ten-minute election timeout, so that it stays leader while it is partitioned. */
   readonly longTimeoutNode?: NodeId;
+  /** Runs at the speed of `quorate up --slow`. */
+  readonly isSlow?: boolean;
   readonly flags?: readonly string[];
 }
 
@@ -72,6 +74,13 @@ export class Daemons {
     return `${HOST}:${this.#claim.ports[Number(id.slice(1)) - 1] ?? 0}`;
   }
 
+  /** @throws Error if the node was never started. */
+  processOf(id: NodeId): ChildDaemon {
+    const daemon = this.#daemons.get(id);
+    if (daemon === undefined) throw new Error(`${id} was never started`);
+    return daemon;
+  }
+
   /** Whether the node has recorded that a recovery replaced its lineage. */
   isReplaced(id: NodeId): boolean {
     return existsSync(join(this.#directoryOf(id), REPLACED_FILE));
@@ -97,17 +106,19 @@ export class Daemons {
   }
 
   start(id: NodeId): void {
-    const { voters, longTimeoutNode, flags = [] } = this.#cast;
+    const { voters, longTimeoutNode, isSlow = false, flags = [] } = this.#cast;
     const founders = this.ids.slice(0, voters);
     const known = [...new Set([...founders, id])].map((one) => `${one}=${this.addressOf(one)}`);
     const command = [
       childDaemonProgram(),
       ["--name", id, "--data-dir", this.#directoryOf(id)],
       ["--cluster-id", this.#clusterId, "--initial-cluster", known.join(","), "--allow-faults"],
-      [
-        "--election-timeout-ms",
-        String(id === longTimeoutNode ? LONG_ELECTION_TIMEOUT_MS : ELECTION_TIMEOUT_MS),
-      ],
+      isSlow
+        ? ["--slow"]
+        : [
+            "--election-timeout-ms",
+            String(id === longTimeoutNode ? LONG_ELECTION_TIMEOUT_MS : ELECTION_TIMEOUT_MS),
+          ],
       ["--tick-ms", "25", "--log-level", "silent", ...flags],
       existsSync(this.#directoryOf(id)) ? [] : [founders.includes(id) ? "--bootstrap" : "--join"],
     ].flat();

@@ -14,9 +14,14 @@ export type GateChoices = Partial<Gate> & Pick<Gate, "message">;
 
 export type SeenNode = NodeStatus & { readonly entries: readonly DescribedEntry[] };
 
+interface Polling {
+  readonly timeoutMs: number;
+  readonly intervalMs: number;
+}
+
 /** Timeout for a step that normally takes a second or two. */
 const STEP_TIMEOUT_MS = 30_000;
-const POLL_INTERVAL_MS = 40;
+const POLLING: Polling = { timeoutMs: STEP_TIMEOUT_MS, intervalMs: 40 };
 const ENTRIES_SEEN = 16;
 
 /**
@@ -26,10 +31,12 @@ const ENTRIES_SEEN = 16;
 export class LabCluster {
   readonly daemons: Daemons;
   readonly #signal: AbortSignal;
+  readonly #polling: Polling;
   readonly #seen = new Map<NodeId, SeenNode>();
   #clients: QuorateClient[] = [];
 
-  constructor(daemons: Daemons, signal: AbortSignal) {
+  constructor(daemons: Daemons, signal: AbortSignal, polling: Polling = POLLING) {
+    this.#polling = polling;
     this.daemons = daemons;
     this.#signal = signal;
   }
@@ -164,7 +171,7 @@ export class LabCluster {
    */
   async poll(what: string, attempt: () => Promise<boolean>): Promise<void> {
     let refusal = "";
-    for (const endMs = performance.now() + STEP_TIMEOUT_MS; performance.now() < endMs;) {
+    for (const endMs = performance.now() + this.#polling.timeoutMs; performance.now() < endMs;) {
       this.#signal.throwIfAborted();
       try {
         if (await attempt()) return;
@@ -172,7 +179,7 @@ export class LabCluster {
         if (!(error instanceof RequestError)) throw error;
         refusal = error.message;
       }
-      await sleep(POLL_INTERVAL_MS);
+      await sleep(this.#polling.intervalMs);
     }
     const why = [this.daemons.lastError, refusal].filter((text) => text !== "");
     throw new CommandError("checkFailed", `timed out waiting until ${what}`, { why });

@@ -63,7 +63,7 @@ function whyMissed({ from, to }: LinkCut, cuts: readonly LinkCut[]): string {
     : `${to}'s trace does not show it arriving in time`;
 }
 
-function labelOf(message: Message): string {
+export function labelOf(message: Message): string {
   switch (message.type) {
     case "PreVoteReply":
       return message.voteGranted ? "pre-vote" : "no pre-vote";
@@ -76,7 +76,7 @@ function labelOf(message: Message): string {
   }
 }
 
-function verdictOf(message: Message): StepMessage["verdict"] {
+export function verdictOf(message: Message): StepMessage["verdict"] {
   if ("voteGranted" in message) return message.voteGranted ? "granted" : "refused";
   if ("success" in message) return message.success ? "granted" : "refused";
   return "request";

@@ -26,11 +26,18 @@ const WAITING_MAX = 256;
 
 const DEFAULT_TICK_MS = 10;
 
+/** Chooses the events that it needs, and receives them. */
+export type EventSink = Pick<
+  RetainedEvents,
+  "restart" | "electionOf" | "addToElection" | "advancesWrites" | "addToWrites"
+> &
+  Partial<Pick<RetainedEvents, "settle" | "markOutlived">>;
+
 /** Turns one unbroken part of a node's trace into events. */
 export class TraceReader {
   readonly span: Span;
   readonly #node: NodeReplay;
-  readonly #events: RetainedEvents;
+  readonly #events: EventSink;
   readonly #clock = new TraceClock();
   readonly #downPeers = new Set<NodeId>();
   /** The reasons for refusals whose replies the trace has not shown yet. */
@@ -44,9 +51,9 @@ export class TraceReader {
   /** The last term whose first commit was noted. */
   #committedTerm: number;
 
-  constructor(nodeId: NodeId, checkpoint: SavedCheckpoint, events: RetainedEvents) {
+  constructor(nodeId: NodeId, checkpoint: SavedCheckpoint, events: EventSink) {
     const node = new NodeReplay(nodeId, checkpoint, (stateIfWrong) => {
-      events.settle(stateIfWrong);
+      events.settle?.(stateIfWrong);
       if (stateIfWrong !== null) this.#refusals = [];
     });
     const { role, term, commitIndex, lastIndex } = node.state;
@@ -113,7 +120,7 @@ export class TraceReader {
     const { state, electionTicks } = this.#node;
     const clock = this.#clock;
     if (state.role === "leader" || this.#heardTerm === state.term) {
-      this.#events.markOutlived(state.term, (clock.nowMs ?? 0) - electionTicks * clock.tickMs);
+      this.#events.markOutlived?.(state.term, (clock.nowMs ?? 0) - electionTicks * clock.tickMs);
     }
     this.#heardTerm = null;
     clock.tick();

@@ -255,9 +255,9 @@ export function addDashCommand({ program, act }: CommandLine): void {
  * Runs the command bound to a dashboard key as a child process, so that it has the same checks,
  * locks and messages as when typed.
  */
-function runForKey(
+export function runForKey(
   { script, environment, options, password }: CommandContext,
-  { cluster, endpoints }: Target,
+  { cluster, endpoints }: Pick<Target, "cluster" | "endpoints">,
   words: readonly string[],
 ): Promise<StatusMessage> {
   const where = cluster === null ? ["--endpoints", endpoints.join(",")] : ["--name", cluster.name];
@@ -285,7 +285,7 @@ function runForKey(
   });
 }
 
-/** Hands the terminal to the tour, then waits for Enter so that the user can read its ending. */
+/** Hands the terminal to the tour. If that fails, waits for Enter so that the user can read why. */
 async function takeTour({
   script,
   environment,
@@ -298,11 +298,13 @@ async function takeTour({
   const onInterrupt = (): void => interrupted.abort();
   process.on("SIGINT", onInterrupt);
   const args = [...process.execArgv, script, "tour", ...(options.color ? [] : ["--no-color"])];
-  spawnSync(process.execPath, args, { env: environment, stdio: "inherit" });
-  printer.line("Press Enter to return to your cluster.");
-  process.stdin.ref();
-  // Use "readable", as Ink does: a paused stdin would deliver no keys to the next screen.
-  await once(stdin, "readable", { signal: interrupted.signal }).catch(() => undefined);
-  stdin.read();
+  const { status } = spawnSync(process.execPath, args, { env: environment, stdio: "inherit" });
+  if (status !== 0) {
+    printer.line("Press Enter to return to your cluster.");
+    process.stdin.ref();
+    // Use "readable", as Ink does: a paused stdin would deliver no keys to the next screen.
+    await once(stdin, "readable", { signal: interrupted.signal }).catch(() => undefined);
+    stdin.read();
+  }
   process.off("SIGINT", onInterrupt);
 }

@@ -10,6 +10,7 @@ import { Stage, type Story } from "../../lab/stage.ts";
 import { STORIES } from "../../lab/stories/index.ts";
 import { tour } from "../../lab/stories/partitions.ts";
 import { type Audience, type Passage, passageLines } from "../../dash/narration/audience.ts";
+import { tourInDash } from "./tour.ts";
 import { dashDefaults } from "./dash-defaults.ts";
 import type { Tone } from "../../output/colors.ts";
 
@@ -136,14 +137,18 @@ export function addLabCommands({ program, act }: CommandLine): void {
     .command("tour")
     .summary("see a failover, a split brain and a repair, in two minutes")
     .description(
-      "Demonstrates a failover, a split brain and log repair on a temporary five-node cluster.",
+      "Demonstrates a failover, a split brain and log repair on a temporary five-node cluster. On a terminal, it runs slowly in the dashboard, and then hands you the cluster.",
     )
     .option("--step", "wait for Enter after each step", false)
     .addHelpText("after", "\nExamples:\n  quorate tour\n  quorate tour --step\n")
     .action(({ step }: Pick<RunFlags, "step">) =>
-      act((context) => {
+      act(async (context) => {
         const isInteractive = context.printer.isTerminal && context.printer.format !== "json";
-        return runStories(context, [tour], step ? "step" : isInteractive ? "reading" : "fast");
+        const code = isInteractive ? await tourInDash(context, step) : null;
+        return (
+          code ??
+          (await runStories(context, [tour], step ? "step" : isInteractive ? "reading" : "fast"))
+        );
       }),
     );
   const lab = program

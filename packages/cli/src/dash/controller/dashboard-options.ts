@@ -1,5 +1,7 @@
 import type { Moment, Past } from "../../dash-state/moments.ts";
 import type { EpisodeSource } from "../../playback/episode.ts";
+import type { LiveTraces } from "../live/live-traces.ts";
+import type { Guide } from "../narration/guide.ts";
 import type { Narration } from "../narration/narration.ts";
 import type { TaskOptions } from "../controls/task-runner.ts";
 
@@ -30,6 +32,9 @@ export interface DashboardOptions extends TaskOptions {
   /** The elections and writes that slow motion replays. */
   readonly episodes?: EpisodeSource;
   readonly narration?: Narration;
+  /** The tour, which has the cluster to itself until its last caption. */
+  readonly guide?: Guide;
+  readonly traces?: Pick<LiveTraces, "at">;
   /** Initial text of the status line. */
   readonly greeting?: string;
 }

@@ -97,6 +97,12 @@ export class Dashboard {
     this.#changed();
   }
 
+  /** Advances slow motion, and has the messages of a slow cluster drawn at their new places. */
+  animate(passedMs: number, isSlow: boolean): void {
+    this.player.animate(passedMs);
+    if (isSlow && this.#ui.frozen === null && this.#ui.page === "nodes") this.#changed();
+  }
+
   /** Advances a recording by `passedMs`, if it is playing. */
   play(passedMs: number): void {
     if (!this.#ui.isPlaying) return;
@@ -124,6 +130,8 @@ export class Dashboard {
       ui: this.#ui,
       selected: view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null,
       lookups: this.#lookups,
+      activity: this.#options.traces?.at(atMs) ?? null,
+      caption: this.#options.guide?.caption ?? null,
       narration: this.#options.narration ?? null,
       position: `${this.#past.indexAt(atMs) + 1}/${this.#past.moments.length}`,
       permissions: this.#permissions(),
@@ -167,6 +175,7 @@ export class Dashboard {
     return {
       readOnly: this.#options.readOnly,
       hasLocalActions: this.#options.localActions !== null,
+      isGuided: this.#options.guide?.caption.isLast === false,
       isFrozen: this.#ui.frozen !== null,
       isReplay: this.#options.replay !== undefined,
     };
@@ -180,6 +189,10 @@ export class Dashboard {
       return;
     }
     const { action, changes } = found;
+    const { guide } = this.#options;
+    const isNext =
+      action === "continueStory" || (action === "inspect" && this.#ui.page === "nodes");
+    if (isNext && guide?.caption.isLast === false) return guide.goOn();
     // A running load can be stopped even while the screen is frozen.
     const isStop = action === "demoLoad" && this.#ui.isLoadRunning;
     const why = changes && !isStop ? changesRefused(this.#permissions()) : null;
@@ -217,6 +230,7 @@ export class Dashboard {
       case "heal":
       case "applyPartition":
       case "moveLeader":
+      case "timeOut":
       case "addNode":
       case "removeNode":
       case "tour":
@@ -258,6 +272,7 @@ export class Dashboard {
     this.#setUi({ mode: "browse", asked: null });
     if (task?.kind === "tour") this.#options.onQuit("tour");
     else if (task?.kind === "command") this.tasks.enqueueCommand(task.words);
+    else if (task?.kind === "timeOut") void this.tasks.timeOut(task);
     else if (task !== null) void this.tasks.runFault(task);
   }
 
@@ -269,6 +284,8 @@ export class Dashboard {
 
   #setUi(changes: Partial<UiState>): void {
     this.#ui = { ...this.#ui, ...changes };
+    const { frozen, page, mode } = this.#ui;
+    this.#options.guide?.hold(frozen !== null || page !== "nodes" || mode !== "browse");
     this.#changed();
   }
 

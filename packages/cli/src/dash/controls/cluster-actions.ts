@@ -1,5 +1,5 @@
 /* Keys that run a `quorate` command, and the description of its effect that is shown first. */
-import type { NodeId } from "@quorate/wire";
+import { isSlow, type NodeId } from "@quorate/wire";
 import { workingIds } from "../../cluster/health/cluster-report.ts";
 import { safeLosses, votingGroups } from "../../cluster/health/safe-losses.ts";
 import type { Permissions, Plan } from "./actions.ts";
@@ -35,6 +35,8 @@ export function planCommand(action: ClusterAction, situation: Situation): Plan {
     }
     case "moveLeader":
       return planMove(selected);
+    case "timeOut":
+      return planTimeOut(selected);
     case "addNode":
     case "removeNode":
       return planMembers(action, selected.id, situation);
@@ -45,6 +47,13 @@ export function planCommand(action: ClusterAction, situation: Situation): Plan {
         question: "take the tour? it takes 2 minutes and uses a separate cluster",
       };
   }
+}
+
+/** No confirmation: a split vote needs two timeouts within the flight of one message. */
+function planTimeOut({ id, address, status, isStale }: NodeRow): Plan {
+  if (status === null || isStale) return refuse(`${id} does not reply, so it cannot time out`);
+  if (!isSlow(status)) return refuse("this key needs a slow cluster; try: quorate up --slow");
+  return { kind: "run", task: { kind: "timeOut", nodeId: id, address } };
 }
 
 function planMove({ id, condition, lag }: NodeRow): Plan {

@@ -9,6 +9,7 @@ export type ClusterAction =
   | "heal"
   | "applyPartition"
   | "moveLeader"
+  | "timeOut"
   | "addNode"
   | "removeNode"
   | "tour";
@@ -101,6 +102,7 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     ),
     changes("p", "pauseOrResume", "pause", "pause the selected node (asks first), or resume it"),
     changes("w", "write", "write", "write a key: type key=value, Enter"),
+    changes("o", "timeOut", "time out", "make the selected node time out now (up --slow)"),
     changes("P", "partition", "partition", "partition the network: choose each node's side"),
     changes("H", "heal", "heal", "heal all network and disk faults (asks first)"),
     views("e", "replayElection", "replay", "replay the last election in slow motion"),

@@ -1,12 +1,14 @@
 import { parseAssignment, runFault } from "./actions.ts";
 import type { LocalActions } from "../../dash-state/local-actions.ts";
 import type { DashInput } from "../../dash-state/store.ts";
-import type { Fault, Screen, StatusMessage } from "./ui-state.ts";
+import type { Fault, Screen, StatusMessage, Task } from "./ui-state.ts";
 
 /** The ways in which keys change the cluster. */
 export interface TaskOptions {
   /** Null if no node runs on this machine. */
   readonly localActions: LocalActions | null;
+  /** Makes the election timer of the node at this address expire. */
+  readonly expireTimer?: (address: string) => Promise<void>;
   /** Writes a key and describes the result. Never rejects. */
   readonly write: (key: string, value: string) => Promise<StatusMessage>;
   /**
@@ -77,6 +79,19 @@ export class TaskRunner {
     if (message.severity === "good") this.#addToFeed(`${PAST[fault.kind]} ${fault.nodeId}`);
     this.#showStatus(message);
     await this.refreshLocal();
+  }
+
+  async timeOut({ nodeId, address }: Extract<Task, { kind: "timeOut" }>): Promise<void> {
+    const { expireTimer } = this.#options;
+    if (expireTimer === undefined) return;
+    try {
+      await expireTimer(address);
+      this.#addToFeed(`made ${nodeId} time out`);
+      this.#showStatus({ severity: "good", text: `made ${nodeId} time out` });
+    } catch (error) {
+      const text = error instanceof Error ? error.message : String(error);
+      this.#showStatus({ severity: "warning", text });
+    }
   }
 
   /** Writes the `key=value` that was typed at the prompt. */

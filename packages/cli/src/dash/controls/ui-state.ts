@@ -12,6 +12,7 @@ export interface Fault {
 /** What a key can trigger: a fault, a `quorate` command with these arguments, or the tour. */
 export type Task =
   | Fault
+  | { readonly kind: "timeOut"; readonly nodeId: NodeId; readonly address: string }
   | { readonly kind: "command"; readonly words: readonly string[] }
   | { readonly kind: "tour" };
 

@@ -4,7 +4,7 @@ import { type Layout, layOut } from "./layout.ts";
 import { drawLinks, labelLinks } from "./links.ts";
 import { drawClient, drawNode, shorten } from "./node-box.ts";
 import type { Scene, SceneMessage, SceneSide } from "./scene.ts";
-import { arrowOf, cellAlong, drawPath, mark, pathBetween } from "./path.ts";
+import { arrowOf, cellAlong, drawPath, mark, type Path, pathBetween } from "./path.ts";
 
 const LOOKS: Readonly<Record<SceneMessage["verdict"], { sign: string; tone: Tone }>> = {
   request: { sign: "", tone: "accent" },
@@ -12,6 +12,9 @@ const LOOKS: Readonly<Record<SceneMessage["verdict"], { sign: string; tone: Tone
   refused: { sign: "✗ ", tone: "bad" },
   lost: { sign: "lost: ", tone: "bad" },
 };
+
+/** A label that would be more columns than this from its arrow gives way to its short form. */
+const LABEL_REACH = 9;
 
 /** How far a lost message gets. */
 const LOST_AT = 0.6;
@@ -33,7 +36,12 @@ export function diagramLines(
   if (layout.client !== null) drawClient(canvas, layout.client);
   drawSides(canvas, scene, layout);
   const lines = drawLinks(canvas, scene, layout);
-  for (const message of scene.messages) drawMessage(canvas, message, layout);
+  const arrows = scene.messages.flatMap((message) => arrowFor(message, layout));
+  for (const { path } of arrows) drawPath(canvas, path, "dotted", "frame");
+  const taken = arrows.flatMap(({ path }) => path.map(cellAt));
+  // Labels come before the tips, which move and would push them around.
+  for (const arrow of arrows) labelArrow(canvas, arrow, taken);
+  for (const arrow of arrows) drawArrow(canvas, arrow);
   labelLinks(canvas, lines);
   return canvas.lines(paint);
 }
@@ -70,32 +78,59 @@ function drawSummary(canvas: Canvas, sides: readonly SceneSide[]): void {
   canvas.write({ x, y: 0 }, text, quorum === undefined ? "bad" : "warning");
 }
 
-/** Draws a message as an arrow that grows from its sender, with a label beside it. */
-function drawMessage(canvas: Canvas, message: SceneMessage, layout: Layout): void {
+interface Arrow {
+  readonly message: SceneMessage;
+  readonly path: Path;
+  readonly middle: Point;
+  readonly tone: Tone;
+}
+
+function arrowFor(message: SceneMessage, layout: Layout): Arrow[] {
   const [from, to] = [message.from, message.to].map((id) =>
     id === null ? (layout.client ?? undefined) : layout.boxes.get(id),
   );
-  if (from === undefined || to === undefined) return;
-  const { sign, tone } = LOOKS[message.verdict];
+  if (from === undefined || to === undefined) return [];
+  const path = pathBetween(from, to);
+  const routine = message.verdict === "request" ? "good" : "dim";
+  const tone = message.isRoutine === true ? routine : LOOKS[message.verdict].tone;
+  return [
+    {
+      message,
+      path,
+      middle: cellAlong(path, 0.5) ?? from,
+      tone: message.from === null || message.to === null ? "latency" : tone,
+    },
+  ];
+}
+
+/** Draws a message as an arrow that grows from its sender. */
+function drawArrow(canvas: Canvas, { message, path, tone }: Arrow): void {
   const isLost = message.verdict === "lost";
   const share = Math.min(1, Math.max(0, message.progress)) * (isLost ? LOST_AT : 1);
-  const path = pathBetween(from, to);
-  drawPath(canvas, path, "dotted", "frame");
-  drawPath(
-    canvas,
-    path.slice(0, Math.round(share * path.length)),
-    isLost ? "dashed" : "thick",
-    tone,
-  );
+  const stroke = isLost ? "dashed" : message.isRoutine === true ? "solid" : "thick";
+  drawPath(canvas, path.slice(0, Math.round(share * path.length)), stroke, tone);
   mark(canvas, cellAlong(path, share), isLost && message.progress >= 1 ? "✗" : arrowOf(path), tone);
-  // A label that stays in place is easier to read than one that travels with the tip.
-  const anchor = cellAlong(path, 0.5) ?? from;
-  const text = sign + message.label;
-  for (const width of [canvas.width - 2, 24, 14, 8]) {
-    const label = ` ${shorten(text, width)} `;
-    const spot = nearestSpot(canvas, anchor, cellsOf(label).length, path.map(cellAt));
+}
+
+/** A label that stays in place is easier to read than one that travels with the tip. */
+function labelArrow(
+  canvas: Canvas,
+  { message, middle, tone }: Arrow,
+  taken: readonly Point[],
+): void {
+  const sign = message.isRoutine === true ? "" : LOOKS[message.verdict].sign;
+  const short = sign + (message.shortLabel ?? message.label);
+  const attempts = [
+    { text: sign + message.label, reach: LABEL_REACH },
+    ...[canvas.width - 2, 24, 14, 8].map((width) => ({
+      text: shorten(short, width),
+      reach: Infinity,
+    })),
+  ];
+  for (const { text, reach } of attempts) {
+    const spot = nearestSpot(canvas, { ...middle, reach }, cellsOf(text).length + 2, taken);
     if (spot === null) continue;
-    canvas.write(spot, label, tone);
+    canvas.write(spot, ` ${text} `, tone);
     return;
   }
 }
@@ -103,12 +138,12 @@ function drawMessage(canvas: Canvas, message: SceneMessage, layout: Layout): voi
 /** The free place for `length` cells that is closest to `anchor` and leaves the arrow visible. */
 function nearestSpot(
   canvas: Canvas,
-  anchor: Point,
+  anchor: Point & { readonly reach: number },
   length: number,
   arrow: readonly Point[],
 ): Point | null {
   let best: Point | null = null;
-  let least = Infinity;
+  let least = anchor.reach;
   for (let y = 0; y < canvas.height; y++) {
     const crossed = arrow.filter((cell) => cell.y === y);
     for (let x = 0; x + length <= canvas.width; x++) {

@@ -21,6 +21,16 @@ const BOXES: readonly BoxSize[] = [
   { width: 9, height: 1, gap: { x: 1, y: 0 } },
 ];
 
+/** These must hold a log, so they give up the space between them before their width. */
+const MOVING_BOXES: readonly BoxSize[] = [
+  { width: 29, height: 5, gap: { x: 12, y: 3 } },
+  { width: 24, height: 4, gap: { x: 12, y: 3 } },
+  { width: 21, height: 4, gap: { x: 6, y: 3 } },
+  { width: 21, height: 4, gap: { x: 3, y: 1 } },
+  { width: 15, height: 4, gap: { x: 2, y: 1 } },
+  ...BOXES.filter(({ height }) => height < 4),
+];
+
 /** A ring is at most this many columns wide per row. Cells are about twice as high as wide. */
 const RING_ASPECT_MAX = 4.2;
 /** From this height on, an empty row separates the headings of a partition from its nodes. */
@@ -59,11 +69,11 @@ export function layOut(scene: Scene, width: number, height: number): Layout | nu
   // Separate sides say more than large boxes do.
   for (const groups of scene.sides.length > 0 ? [groupsOf(scene), whole] : [whole]) {
     const fitting: Layout[] = [];
-    for (const box of BOXES) {
+    for (const box of scene.isMoving === true ? MOVING_BOXES : BOXES) {
       // A single row has no room for the role, which matters more.
       if (fitting.length > 0 && box.height === 1) break;
       const layout = place(groups, area, box, scene);
-      if (layout?.hiddenLinks === 0) return layout;
+      if (layout !== null && (layout.hiddenLinks === 0 || scene.isMoving === true)) return layout;
       if (layout !== null && fitting.push(layout) > SHRINKS_MAX) break;
     }
     if (fitting[0] !== undefined) return fitting[0];
@@ -83,15 +93,42 @@ function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene)
   const boxes = new Map<NodeId, Rect>();
   let hidden = 0;
   for (const [at, { ids }] of groups.entries()) {
-    const ring = ringIn(regions[at] ?? area, ids.length, box);
+    const ring = ringIn(regions[at] ?? area, ids.length, box, scene.isMoving === true);
     if (ring === null) return null;
     for (const [index, rect] of ring.entries()) boxes.set(ids[index] ?? "", rect);
     hidden += hiddenLinks(ring);
   }
+  const layout = {
+    boxes,
+    client: null,
+    regions: groups.length > 1 ? regions : [],
+    hiddenLinks: hidden,
+  };
+  if (!scene.hasClient) return layout;
+  if (scene.isMoving === true) {
+    const message = scene.messages.find(({ from, to }) => from === null || to === null);
+    const id = message?.from ?? message?.to ?? "";
+    const region = regions[groups.findIndex(({ ids }) => ids.includes(id))] ?? area;
+    return { ...layout, client: clientAmong(region, [...boxes.values()]) };
+  }
   const leader = boxes.get(scene.nodes.find(({ role }) => role === "leader")?.id ?? "");
-  const client = scene.hasClient ? clientIn(area, [...boxes.values()], leader, box) : null;
-  if (scene.hasClient && client === null) return null;
-  return { boxes, client, regions: groups.length > 1 ? regions : [], hiddenLinks: hidden };
+  const client = clientIn(area, [...boxes.values()], leader, box);
+  return client === null ? null : { ...layout, client };
+}
+
+/** The free place that is nearest to the middle, from where every node of a ring is in sight. */
+function clientAmong(area: Rect, taken: readonly Rect[]): Rect | null {
+  const middle = middleOf(area);
+  // The link between two nodes runs through the middle.
+  const isPair = taken.filter(({ x }) => x >= area.x && x < area.x + area.width).length === 2;
+  const x = isPair ? area.x : Math.round(middle.x - CLIENT_WIDTH / 2);
+  const spots = [0, 1, -1, 2, -2, 3, -3, 4, -4, 5, -5].map((down) => ({
+    x,
+    y: Math.floor(middle.y) + down,
+    width: CLIENT_WIDTH,
+    height: 1,
+  }));
+  return spots.find((spot) => isClear(spot, taken, { x: 2, y: 1 })) ?? null;
 }
 
 /** Divides the width: each side gets room for one box, and a share of the rest by its size. */
@@ -113,13 +150,13 @@ function weightOf({ ids }: Group): number {
   return ids.length <= 2 ? ids.length / 2 : ids.length;
 }
 
-function ringIn(area: Rect, count: number, box: BoxSize): Rect[] | null {
+function ringIn(area: Rect, count: number, box: BoxSize, isWide: boolean): Rect[] | null {
   if (area.width < box.width || area.height < box.height) return null;
   // A few nodes look lost at the edges of a large area.
   const height = Math.min(area.height, Math.max(2, count) * (box.height + box.gap.y));
   const round = Math.min(area.width, Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)));
   let fallback: Rect[] | null = null;
-  for (const width of [round, area.width]) {
+  for (const width of isWide ? [Math.min(area.width, 4 * box.width)] : [round, area.width]) {
     const room = { x: width - box.width, y: height - box.height };
     const left = area.x + Math.floor((area.width - width) / 2);
     const top = area.y + Math.floor((area.height - height) / 2);

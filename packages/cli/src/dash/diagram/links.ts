@@ -101,7 +101,10 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
   }
   const boxHeight = boxes.get(a.id)?.height ?? 0;
   return (
-    faultStyle(pair) ?? voteStyle(pair) ?? trafficStyle(pair, boxHeight) ?? idleStyle(pair, scene)
+    faultStyle(pair) ??
+    (scene.isMoving === true ? null : voteStyle(pair)) ??
+    trafficStyle(pair, boxHeight) ??
+    idleStyle(pair, scene)
   );
 }
 
@@ -188,7 +191,7 @@ function figuresOf({ perSecond, roundTripMs = null }: SceneLink, boxHeight: numb
   const rate =
     perSecond === null || perSecond === 0 || boxHeight < 3
       ? []
-      : [`${count(Math.round(perSecond), 4)}/s`];
+      : [`${count(Math.round(perSecond), 4)} msg/s`];
   const delay = roundTripMs === null || boxHeight < 4 ? [] : [`${milliseconds(roundTripMs)}ms`];
   return delay.length === 0 ? rate : [[...rate, ...delay].join(" "), ...rate];
 }

@@ -1,10 +1,8 @@
 import { count, printable, truncate } from "../text/format.ts";
 import type { Tone } from "../text/paint.ts";
 import { type Canvas, cellsOf, type Ink, type Point, type Rect } from "./canvas.ts";
-import type { SceneNode } from "./scene.ts";
-
-/** A piece of text in one colour. */
-type Span = readonly [text: string, ink: Ink];
+import { logCells, type Span, widthOfSpans } from "./entry-cells.ts";
+import type { SceneNode, Workings } from "./scene.ts";
 
 interface Look {
   readonly glyph: string;
@@ -54,6 +52,8 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   const edge = tone === "plain" ? (node.isFocus ? "accent" : "dim") : tone;
   drawFrame(canvas, rect, frame, edge);
   drawTitle(canvas, node, rect);
+  if (node.workings !== undefined && rect.height > 3)
+    return drawWorkings(canvas, node, node.workings, rect);
   const margin = rect.width >= 18 ? 2 : 1;
   const width = rect.width - 2 * margin;
   const body = bodyOf(node, width, rect.height - 2);
@@ -70,6 +70,57 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   const timer = rect.height < 6 && room > 2 ? timerOf(node, room, edge) : [];
   const start = { x: rect.x + 1, y: rect.y + rect.height - 1 };
   writeSpans(canvas, start, [...timer, ...label], rect.width - 2);
+}
+
+/** A slow node's role, what it is counting and its log, with its timer in the bottom edge. */
+function drawWorkings(
+  canvas: Canvas,
+  node: SceneNode,
+  { log, timer, copies }: Workings,
+  rect: Rect,
+): void {
+  const margin = rect.width > 21 ? 2 : 1;
+  const width = rect.width - 2 * margin;
+  const role = roleOf(node, width, false);
+  const isTall = rect.height > 4;
+  const room = isTall ? width : width - widthOfSpans(role) - 1;
+  const detail = countsOf(node, copies).find((spans) => widthOfSpans(spans) <= room) ?? [];
+  const head: Span[][] = isTall ? [role, detail] : [[...role, [" ", "plain"], ...detail]];
+  for (const [row, spans] of [...head, logCells(log, width)].entries()) {
+    writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
+  }
+  if (timer === null) return;
+  const seconds = ` ${Math.ceil(timer.leftMs / 1000)}s `;
+  const share = Math.min(1, timer.leftMs / timer.longestMs);
+  const bar = "━".repeat(Math.ceil(share * (rect.width - 7)));
+  const start = { x: rect.x + 1, y: rect.y + rect.height - 1 };
+  writeSpans(canvas, start, [[bar + seconds, share < 0.25 ? "warning" : "good"]], rect.width - 2);
+}
+
+/** Ways to show the votes or copies that a node has, or else its own vote. Longest first. */
+function countsOf(
+  { votes, votedFor, note, role, id }: SceneNode,
+  copies: Workings["copies"],
+): Span[][] {
+  const tally = votes ?? copies;
+  if (tally === null) {
+    if (note !== null) return [[[note, "warning"]]];
+    if (role !== "follower" || votedFor === null || votedFor === id) return [];
+    return ["voted for ", "voted "].map((words) => [[words + votedFor, "dim"]]);
+  }
+  const { granted = 0, needed } = tally;
+  const [one, many] = votes === null ? ["copy", "copies"] : ["vote", "votes"];
+  const counted = `${granted} ${granted === 1 ? one : many}`;
+  const ballots: Span[] = [
+    ["■".repeat(granted), "good"],
+    ["□".repeat(Math.max(0, needed - granted)), "dim"],
+  ];
+  return [
+    [...ballots, [` ${counted}, needs ${needed}`, "bold"]],
+    [...ballots, [` ${counted}`, "bold"]],
+    [[counted, "bold"]],
+    ballots,
+  ];
 }
 
 /** Draws the client of a write. */
@@ -191,10 +242,6 @@ function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect
     const indent = Math.max(0, Math.floor((width - widthOfSpans(spans)) / 2));
     writeSpans(canvas, { x: x + indent, y: y + row }, spans, width);
   }
-}
-
-function widthOfSpans(spans: readonly Span[]): number {
-  return spans.reduce((sum, [text]) => sum + cellsOf(text).length, 0);
 }
 
 /** Sanitizes `text`, and truncates it to at most `width` cells. */

@@ -10,6 +10,8 @@ export interface Scene {
   readonly sides: readonly SceneSide[];
   readonly messages: readonly SceneMessage[];
   readonly hasClient: boolean;
+  /** Whether it shows a slow cluster live. Its boxes then stay in place when a client appears. */
+  readonly isMoving?: boolean;
 }
 
 /** A node. Values that it did not report are null. */
@@ -46,6 +48,25 @@ export interface SceneNode {
   readonly isLogFirst?: boolean;
   /** Whether it is selected, or the subject of the current step. */
   readonly isFocus: boolean;
+  readonly workings?: Workings;
+}
+
+/** What changes too quickly to be watched, except on a slow cluster. */
+export interface Workings {
+  /** The end of its log. */
+  readonly log: readonly SceneEntry[];
+  /** All timers are drawn to the scale of the longest timeout, so the shortest bar expires first. */
+  readonly timer: { readonly leftMs: number; readonly longestMs: number } | null;
+  /** The copies of its oldest uncommitted write that a leader knows of. */
+  readonly copies: { readonly granted: number; readonly needed: number } | null;
+}
+
+export interface SceneEntry {
+  readonly index: number;
+  readonly term: number;
+  /** Such as `x=1`. Null for bookkeeping. */
+  readonly name: string | null;
+  readonly stage: "stored" | "committed" | "applied";
 }
 
 /** One direction of a link. */
@@ -76,4 +97,8 @@ export interface SceneSide {
 export interface SceneMessage extends StepMessage {
   /** 0: at the sender. 1: at the receiver. */
   readonly progress: number;
+  /** For a place where the label does not fit. */
+  readonly shortLabel?: string;
+  /** A heartbeat or its reply, which is drawn lightly. */
+  readonly isRoutine?: boolean;
 }

@@ -8,6 +8,7 @@ import { type ColourDepth, createPaint, type Paint } from "../text/paint.ts";
 import { comparePage, logPage } from "./log-page.ts";
 import { helpLines } from "./help.ts";
 import { eventsPage, historyPage, keysPage } from "./list-pages.ts";
+import { hasLivePage, livePage } from "./live-page.ts";
 import { nodePage } from "./node-page.ts";
 import { feedPanel, nodesPage } from "./nodes-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
@@ -78,6 +79,7 @@ function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly
 
 function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view, narration } = model;
+  if (hasLivePage(model)) return livePage(model, size, paint);
   if (narration?.isSimulated === true) return feedPanel(model, size, paint);
   const hasStatus = view.rows.some((row) => row.status !== null || row.local !== null);
   return narration === null && view.health === "unreachable" && !hasStatus
@@ -143,7 +145,7 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const { view, hint, ui, narration } = model;
   const isTall = size.rows >= SUMMARY_MIN_ROWS;
   const isFirstPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
-  if (!isTall && !isFirstPage) return [];
+  if (!isTall && (!isFirstPage || hasLivePage(model))) return [];
   // The statuses of one moment would contradict most steps of a replay.
   if (ui.mode === "slow") return [""];
   const { reasons, quorum } = view.report;

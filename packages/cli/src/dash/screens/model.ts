@@ -1,3 +1,5 @@
+import type { Activity } from "../live/live-traces.ts";
+import type { Caption } from "../narration/guide.ts";
 import type { Lookups } from "../controls/lookups.ts";
 import type { Narration } from "../narration/narration.ts";
 import type { NodeRow } from "../../dash-state/select.ts";
@@ -6,6 +8,10 @@ import type { Situation } from "../controls/cluster-actions.ts";
 /** Everything that is needed to draw a frame. */
 export interface ScreenModel extends Situation {
   readonly lookups: Lookups;
+  /** Only for a slow cluster that is shown live. */
+  readonly activity?: Activity | null;
+  /** Only in the tour. */
+  readonly caption?: Caption | null;
   readonly narration: Pick<Narration, "passages" | "prompt" | "isSimulated"> | null;
   /** Position of the displayed moment among the past ones, such as "12/40". */
   readonly position: string;

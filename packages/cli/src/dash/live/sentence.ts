@@ -1,0 +1,166 @@
+/*
+ * The steps of an election or a write are half a second apart, too quick for a sentence each. So one
+ * sentence grows by a clause for each step, and then stays long enough to be read.
+ */
+import type { NodeId } from "@quorate/wire";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+import { listed } from "../../output/listed.ts";
+import { isExchange, isTurn } from "../../playback/trace-event.ts";
+import { writesIn } from "./entries.ts";
+import type { LiveEvent } from "./live-trace.ts";
+import type { Activity } from "./live-traces.ts";
+import { idsOf, latestWrite } from "./writes.ts";
+
+const READING_MS = 6000;
+
+interface News {
+  readonly text: string;
+  readonly atMs: number;
+}
+
+/** One sentence that says what is happening. */
+export function sentenceOf(view: ClusterView, activity: Activity): string {
+  const running = view.rows.filter(({ isStale, status }) => !isStale && status !== null);
+  const leaders = running.filter(({ status }) => status?.role === "leader");
+  const { events } = activity;
+  const isFresh = ({ atMs }: { readonly atMs: number }): boolean => view.nowMs - atMs < READING_MS;
+  // What a leader has done is no longer the news once it has died or has been deposed.
+  const stillLeads = ({ nodeId, term }: LiveEvent): boolean =>
+    running.some(({ id, status }) => id === nodeId && (status?.currentTerm ?? 0) <= term);
+  const win = events.findLast((event) => isTurn(event, "won") && stillLeads(event));
+  const progress = [
+    ...(win === undefined ? [] : [{ text: election(win.term, events, view), atMs: win.atMs }]),
+    ...writeNews(view, activity, stillLeads),
+    ...(leaders.length === 0 ? [] : repairNews(view, activity)),
+  ].filter(isFresh);
+  const campaign = events.findLast((event) => isTurn(event, "candidate"));
+  const isOpen = campaign !== undefined && campaign.atMs > (win?.atMs ?? 0) && isFresh(campaign);
+  const resignation = events.findLast(
+    (event) => event.fact.kind === "turn" && event.before.role === "leader" && isFresh(event),
+  );
+  const setbacks = [
+    ...(resignation?.fact.kind === "turn"
+      ? [{ ...resignation, text: resignation.fact.sentence }]
+      : []),
+  ];
+  const campaigns = isOpen
+    ? [{ text: election(campaign.term, events, view), atMs: campaign.atMs }]
+    : [];
+  // A minority campaigns again and again, and must not interrupt the story of the majority.
+  const told = view.report.cuts.length > 0 ? latestOf(progress) : undefined;
+  return (
+    told ??
+    latestOf([...progress, ...campaigns]) ??
+    latestOf(setbacks) ??
+    routine(view, running, leaders)
+  );
+}
+
+function latestOf(news: readonly News[]): string | undefined {
+  return news.toSorted((one, other) => one.atMs - other.atMs).at(-1)?.text;
+}
+
+/** "n1 votes" or "n1 and n2 vote". */
+function they(ids: readonly NodeId[], singular: string, plural: string): string {
+  return `${listed(ids)} ${ids.length === 1 ? singular : plural}`;
+}
+
+function election(term: number, events: readonly LiveEvent[], { report }: ClusterView): string {
+  const ofTerm = events.filter((event) => event.term === term);
+  const candidates = idsOf(ofTerm.filter((event) => isTurn(event, "candidate")));
+  const winner = ofTerm.find((event) => isTurn(event, "won"))?.nodeId;
+  const replies = ofTerm
+    .filter(isExchange)
+    .filter(({ fact }) => fact.kind === "send" && fact.message.type === "RequestVoteReply");
+  const votes = replies.filter(
+    ({ fact: { message } }) => "voteGranted" in message && message.voteGranted,
+  );
+  // Whoever has voted refuses the other candidates, which needs no mention.
+  const voters = new Set([...candidates, ...idsOf(votes)]);
+  const refusals = replies.filter(({ nodeId }) => !voters.has(nodeId));
+  const isHandover = events.some(
+    ({ fact }) =>
+      fact.kind === "receive" &&
+      fact.message.type === "TimeoutNow" &&
+      fact.message.term === term - 1,
+  );
+  const start = isHandover
+    ? they(candidates, "is told to take over and asks", "ask")
+    : they(candidates, "times out and asks", "time out and ask");
+  const tallies = Map.groupBy(votes, ({ fact }) => fact.peer);
+  const clauses = [
+    `${start} for votes in term ${term}`,
+    ...Array.from(tallies, ([id, its]) => `${they(idsOf(its), "votes", "vote")} for ${id}`),
+    ...Array.from(
+      Map.groupBy(winner === undefined ? refusals : [], ({ fact }) => fact.reason),
+      ([reason, its]) =>
+        they(idsOf(its), "refuses", "each refuse") + (reason === null ? "" : ` because ${reason}`),
+    ),
+  ];
+  if (winner !== undefined)
+    return `${clauses.join("; ")}; ${winner} has a majority and is the leader.`;
+  const isShort =
+    replies.length > 0 &&
+    [[], ...tallies.values()].every((its) => idsOf(its).length + 1 < report.quorum);
+  if (!isShort) return `${clauses.join("; ")} …`;
+  return `${clauses.join("; ")}: ${candidates.length > 1 ? "a split vote" : "no majority"} so far.`;
+}
+
+function writeNews(
+  { report }: ClusterView,
+  activity: Activity,
+  stillLeads: (event: LiveEvent) => boolean,
+): News[] {
+  const write = latestWrite(activity);
+  if (write === null || !stillLeads(write.proposal)) return [];
+  const { name, proposal, stored, committedAtMs, applied, lastMs: atMs } = write;
+  const leader = proposal.nodeId;
+  const followers = applied.filter((id) => id !== leader);
+  const clauses = [`${leader} logs a client's ${name}`];
+  if (stored.length > 0) clauses.push(`${they(stored, "stores", "store")} it`);
+  if (committedAtMs === null) {
+    return [
+      { text: `${clauses.join("; ")}; it commits once ${report.quorum} nodes confirm it …`, atMs },
+    ];
+  }
+  clauses.push(`with a majority it is committed: ${leader} applies it and replies`);
+  if (followers.length > 0) clauses.push(`${they(followers, "applies", "apply")} it`);
+  return [{ text: `${clauses.join("; ")}.`, atMs }];
+}
+
+/** A follower gets entries that were committed without it, or that replace some of its own. */
+function repairNews(view: ClusterView, activity: Activity): News[] {
+  return activity.events.flatMap(({ nodeId, fact, before, after, overwrites = false, atMs }) => {
+    if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return [];
+    const { peer, message } = fact;
+    if (!overwrites && before.lastIndex >= Math.min(after.lastIndex, message.leaderCommit))
+      return [];
+    const names = writesIn(message, peer, view, activity).slice(-3);
+    const including = names.length === 0 ? "" : `, including ${listed(names)}`;
+    const text = overwrites
+      ? `${nodeId} drops its uncommitted entries, which conflict with the leader's log, and takes those of ${peer}${including}.`
+      : `${nodeId} catches up: the leader ${peer} has sent it the entries that it missed${including}.`;
+    return [{ text, atMs }];
+  });
+}
+
+function routine(
+  { report }: ClusterView,
+  running: readonly NodeRow[],
+  leaders: readonly NodeRow[],
+): string {
+  const ids = leaders.map(({ id }) => id);
+  const [leader] = ids;
+  if (running.length < report.quorum) {
+    return `A majority is ${report.quorum} nodes, and with ${running.length} running nobody can be elected and nothing can be committed.`;
+  }
+  if (ids.length > 1)
+    return `${listed(ids)} each act as the leader, but only the one in the latest term can commit.`;
+  if (leader === undefined) {
+    return "No leader sends heartbeats, so the election timers run down: the first node to reach zero will ask for votes.";
+  }
+  const cutOff = report.cuts.filter(({ from }) => from === leader).map(({ to }) => to);
+  return cutOff.length === 0
+    ? `${leader} is the leader: each of its heartbeats resets a follower's election timer, so nobody starts an election.`
+    : `${leader} is the leader, but its heartbeats cannot reach ${listed(cutOff.toSorted())}, where the election timers run down.`;
+}
