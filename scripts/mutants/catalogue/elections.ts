@@ -68,8 +68,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     rule: 10,
     name: "loyalty-even-against-the-leaders-wish",
-    file: "packages/node/src/raft/raft-core.ts",
-    find: "!message.leadershipTransfer && ",
+    file: "packages/node/src/raft/request-vote.ts",
+    find: "request.leadershipTransfer || ",
     replace: "",
   },
   {

@@ -3,13 +3,22 @@ import { assert } from "./assert.ts";
 import type { Transition } from "./observer.ts";
 import { allVoters, hasQuorum, isVoter } from "./quorum.ts";
 import type { RaftState } from "./raft-state.ts";
-import { abortReads, becomeFollower, becomeLeader, resetElectionTimer } from "./raft-state.ts";
+import {
+  abortReads,
+  becomeFollower,
+  becomeLeader,
+  drawHurriedTimeout,
+  resetElectionTimer,
+} from "./raft-state.ts";
 import { hearsLeader } from "./request-vote.ts";
 
 /**
  * Elections with short timeouts after the leader's process exits, before the usual timeouts apply.
  */
 const HURRIED_ELECTIONS = 3;
+
+/** With fast disks, a candidate has its replies within this time. */
+const FAST_REPLY_TICKS = 2;
 
 /** One tick of a non-leader: it campaigns when the election timer expires. */
 export function tickElection(state: RaftState): void {
@@ -115,8 +124,20 @@ export function handleRequestVoteReply(
   from: NodeId,
   reply: RequestVoteReply,
 ): void {
+  if (!reply.voteGranted && state.revision > 1) hurryRetry(state);
   countVote(state, from, reply.voteGranted);
   decideElection(state);
+}
+
+/**
+ * The first refusal suggests a split vote, which a hurried candidate retries soon. The time that the
+ * refusal took shows how slow the disks are, and so how long the other replies may still take.
+ */
+function hurryRetry(state: RaftState): void {
+  if (state.hurriedElections === 0 || [...state.votes.values()].includes(false)) return;
+  const slowness = Math.max(1, Math.ceil(state.electionElapsedTicks / FAST_REPLY_TICKS));
+  const ticks = Math.max(state.electionElapsedTicks + 1, slowness * drawHurriedTimeout(state));
+  state.electionTimeoutTicks = Math.min(state.electionTimeoutTicks, ticks);
 }
 
 /**

@@ -249,7 +249,15 @@ export function adoptTerm(state: RaftState, term: Term): void {
   assert(term > state.currentTerm, `term ${term} does not follow term ${state.currentTerm}`);
   state.currentTerm = term;
   state.votedFor = null;
+  if (state.revision > 1) endHurry(state);
   becomeFollower(state, null);
+}
+
+/** A later term has a candidate, whose requests may still be waiting for its disk. */
+function endHurry(state: RaftState): void {
+  const { electionTicks } = state.config;
+  state.hurriedElections = 0;
+  if (state.electionTimeoutTicks < electionTicks) state.electionTimeoutTicks += electionTicks;
 }
 
 /** Follows `leaderId` (null: none yet) in `currentTerm`. The term's vote is kept (Raft §5.2). */
@@ -326,8 +334,14 @@ export function abortReads(state: RaftState): void {
   leader.waitingReads = [];
 }
 
+export function drawHurriedTimeout({ config, random }: RaftState): number {
+  return config.heartbeatTicks + random.below(config.heartbeatTicks);
+}
+
 function drawElectionTimeout(state: RaftState): number {
   const { config, random, hurriedElections } = state;
-  if (hurriedElections > 0) return config.heartbeatTicks + random.below(config.heartbeatTicks);
+  // Unlike pre-votes, votes wait for two disks in turn, which may outlast a hurried timeout.
+  const awaitsDisks = state.role === "candidate" && state.revision > 1;
+  if (hurriedElections > 0 && !awaitsDisks) return drawHurriedTimeout(state);
   return config.electionTicks + random.below(config.electionTicks);
 }

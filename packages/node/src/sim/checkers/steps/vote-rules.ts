@@ -59,7 +59,7 @@ export function expectedPreVote(
  * vote to candidate"). `answer` is the expected reply.
  */
 export function checkVoteStep(
-  { node, before, after }: Step,
+  { node, config, before, after }: Step,
   request: RequestVote,
   answer: ExpectedReply | null,
 ): void {
@@ -77,8 +77,11 @@ export function checkVoteStep(
   );
   // A candidate or leader that becomes a follower in a later term restarts its election timer.
   if (before.role !== "follower" && after.currentTerm > before.currentTerm) return;
+  // A later term restores the length of a timer that the leader's exit shortened.
+  const isRestored =
+    after.currentTerm > before.currentTerm && before.electionTimeoutTicks < config.electionTicks;
   requireRule(
-    hasSameTimer(before, after),
+    hasSameTimer(before, after, isRestored ? config.electionTicks : 0),
     () => `${node} changed its election timer for ${request.candidateId}, without voting for it`,
   );
 }
@@ -171,9 +174,9 @@ function isUpToDate(view: RaftView, request: PreVote | RequestVote): boolean {
   return meetsFloor && isAtLeast(lastLogTerm, lastLogIndex);
 }
 
-function hasSameTimer(before: RaftView, after: RaftView): boolean {
+function hasSameTimer(before: RaftView, after: RaftView, addedTicks = 0): boolean {
   return (
-    after.electionTicksLeft === before.electionTicksLeft &&
-    after.electionTimeoutTicks === before.electionTimeoutTicks
+    after.electionTicksLeft === before.electionTicksLeft + addedTicks &&
+    after.electionTimeoutTicks === before.electionTimeoutTicks + addedTicks
   );
 }
