@@ -83,7 +83,7 @@ export function turnOf(reason: Transition, deciding: Deciding): TurnInTerm {
     case "notVoter":
       return other("is no longer a voter, and steps down as the leader");
     case "withdrawn":
-      return other("learns that its data is out of date, and becomes a follower");
+      return other("can no longer trust its data, and becomes a follower");
   }
 }
 

@@ -89,7 +89,6 @@ export class SimulatedElections {
     act();
     const view = cluster.view(id);
     const sent = cluster.network.filter((posted) => !this.#carried.has(posted));
-    for (const { to, message } of sent) source?.onMessageSent(to, message);
     source?.onStep(this.#views.get(id) ?? view, view);
     this.#views.set(id, view);
     const emitted = this.events.slice(count);
@@ -129,7 +128,6 @@ export class SimulatedElections {
       clock: new SimClock(),
       view,
       persistSlowMs: Infinity,
-      recoveredLastIndex: 0,
       emit: (draft) => {
         if (draft.kind === "committed") return;
         sequence += 1;
@@ -141,6 +139,7 @@ export class SimulatedElections {
         this.events.push({ node, atMs, event, causes: [...previous, ...this.#trigger] });
       },
     });
+    this.#cluster.step(node, (core) => core.observe(source.decisions));
     this.#sources.set(node, source);
   }
 }

@@ -13,6 +13,7 @@ import type {
   DeferredEnvelope,
   ExpiryResult,
   LiveView,
+  Observer,
   Output,
   PersistBatch,
   RaftConfig,
@@ -68,6 +69,8 @@ export interface RaftDriverOptions<Result> {
   /** Maximum bytes of a snapshot per message. Default: {@link CHUNK_MAX_BYTES}. */
   readonly snapshotChunkMaxBytes?: number;
   readonly observer: DriverObserver<Result>;
+  /** Is told the core's reasons as it decides. */
+  readonly coreObserver?: Observer;
   /** The leader contradicts committed entries: halt the driver. Default: the error is thrown. */
   readonly onContradicted?: (error: ContradictionError) => void;
   /** Creates the core. Overridden for tracing, and by checkers that inspect it. */
@@ -120,6 +123,7 @@ export class RaftDriver<Result> {
     const createCore = options.createCore ?? ((...given) => new RaftCore(...given));
     const codec = { encode: encodeConfiguration, decode: decodeConfiguration };
     this.#core = createCore(config, storage.recovered, random, codec);
+    if (options.coreObserver !== undefined) this.#core.observe(options.coreObserver);
     this.#storage = storage;
     this.#transport = options.transport;
     this.#clock = clock;

@@ -55,6 +55,7 @@ export function excuseLeader(state: RaftState, peer: NodeId): void {
 function campaign(state: RaftState, reason: Transition): void {
   if (state.hurriedElections > 0) state.hurriedElections -= 1;
   if (!state.mayCampaign) {
+    if (state.role !== "follower") state.observer?.changes("mayNotCampaign");
     becomeFollower(state, null);
     resetElectionTimer(state);
     return;

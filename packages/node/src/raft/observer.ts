@@ -1,3 +1,5 @@
+import type { EntryId } from "@quorate/wire";
+
 /** Why a server refuses a vote or a pre-vote. */
 export type Refusal =
   /** The request names another candidate than its sender. */
@@ -25,6 +27,9 @@ export type Transition =
   | "notVoter"
   | "withdrawn";
 
+/** Why a message makes a server a follower, or changes its term, vote or leader. */
+export type Deference = "laterTerm" | "leaderHeard" | "voteGranted";
+
 /**
  * Learns why a core decides as it does, which its outputs do not show. It is called just before the
  * core acts, so the core's state still holds the cause. It may read the core, but not change it.
@@ -33,4 +38,8 @@ export interface Observer {
   /** @param isSilent - whether the request gets no reply */
   refuses(reason: Refusal, isSilent: boolean): void;
   changes(reason: Transition): void;
+  /** One message may give several reasons. */
+  defers?(reason: Deference): void;
+  /** The log is cut at `first`, the leader's entry that conflicts with it. */
+  truncates?(first: EntryId): void;
 }

@@ -418,7 +418,7 @@ export class RaftCore implements LiveView {
     loadImage(this.#state, image);
   }
 
-  /** For a replay: reports the reasons for its decisions in elections to `observer`. */
+  /** Reports the reasons for its decisions in elections to `observer`. */
   observe(observer: Observer): void {
     this.#state.observer = observer;
   }

@@ -76,7 +76,6 @@ export class RaftState {
   readonly random: Random;
   readonly outbox: Outbox = new Outbox();
   readonly persistence: Persistence;
-  /** Only a replay has one. */
   observer: Observer | null = null;
   /** The version of the core's decisions. It is 1 only in the replay of a trace from 0.3 or before. */
   readonly revision: 1 | 2 = 2;
@@ -225,6 +224,7 @@ export class RaftState {
   replaceEntries(entries: readonly LogEntry[]): void {
     const first = entries[0];
     if (first === undefined) return;
+    if (first.index <= this.log.lastIndex) this.observer?.truncates?.(first);
     this.outbox.dropAcknowledgements(first.index, this.persistence.handedSequence);
     this.log.replaceFrom(entries);
     this.configurations.cutFrom(first.index);
@@ -247,6 +247,7 @@ export class RaftState {
 /** Enters `term` as a follower, with no vote and no leader yet (Raft §5.1). */
 export function adoptTerm(state: RaftState, term: Term): void {
   assert(term > state.currentTerm, `term ${term} does not follow term ${state.currentTerm}`);
+  state.observer?.defers?.("laterTerm");
   state.currentTerm = term;
   state.votedFor = null;
   if (state.revision > 1) endHurry(state);
@@ -262,6 +263,7 @@ function endHurry(state: RaftState): void {
 
 /** Follows `leaderId` (null: none yet) in `currentTerm`. The term's vote is kept (Raft §5.2). */
 export function becomeFollower(state: RaftState, leaderId: NodeId | null): void {
+  if (leaderId !== null && leaderId !== state.leaderId) state.observer?.defers?.("leaderHeard");
   const wasFollower = state.role === "follower";
   state.role = "follower";
   if (state.leaderId !== leaderId || !wasFollower) abortReads(state);

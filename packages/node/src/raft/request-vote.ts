@@ -76,6 +76,7 @@ function isPromised(state: RaftState, { leadershipTransfer }: RequestVote): bool
 }
 
 function grantVote(state: RaftState, candidateId: NodeId): void {
+  state.observer?.defers?.("voteGranted");
   state.votedFor = candidateId;
   // A pre-candidate that grants its vote ends its own campaign.
   if (state.role === "preCandidate") becomeFollower(state, null);

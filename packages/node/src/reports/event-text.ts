@@ -7,7 +7,7 @@ import type {
   RequestVote,
   Term,
 } from "@quorate/wire";
-import { isVoter, type RaftView } from "../raft/index.ts";
+import type { Deference, RaftView, Refusal, Transition } from "../raft/index.ts";
 
 /** An event before it is given a sequence number and timestamps. */
 export interface EventDraft {
@@ -33,42 +33,76 @@ export function formatRange(first: LogIndex, last: LogIndex): string {
   return first === last ? String(first) : `${first}–${last} (${last - first + 1} entries)`;
 }
 
-/** Why a campaign began: the leader is silent or down, or no leader is known. */
-export function campaignText(
-  leaderId: NodeId | null,
-  silenceMs: number | null,
-  leaderGone: boolean,
+/** What surrounds one decision of the core. */
+interface Circumstances {
+  readonly before: RaftView;
+  readonly after: RaftView;
+  /** Time since a leader was last heard. */
+  readonly silenceMs: number | null;
+  /** The leader whose exit shortened the election timer. */
+  readonly goneLeader: NodeId | null;
+  readonly withdrawal: string | null;
+}
+
+const REASONS: Record<Transition | Deference, string | ((around: Circumstances) => string)> = {
+  leaderDown: timeoutText,
+  timerShortened: timeoutText,
+  firstInOrder: timeoutText,
+  timerExpired: timeoutText,
+  timerForced: "was told to time out",
+  timeoutNow: "the leader asked it to take over",
+  preVotesWon: "a majority would vote for it",
+  preVotesLost: "too many refused their pre-votes",
+  ownVoteDurable: "stored its own vote",
+  votesWon: "a majority voted for it",
+  votesLost: "too many refused their votes",
+  mayNotCampaign: "it can no longer campaign",
+  quorumSilent: "lost contact with the majority",
+  quorumDown: "lost contact with the majority",
+  diskStalled: "its disk is stalled or full",
+  notVoter: "it is no longer a voter",
+  withdrawn: ({ withdrawal }) => withdrawal ?? "its data is out of date",
+  laterTerm: ({ after }) => `saw term ${after.currentTerm}`,
+  leaderHeard: ({ after }) => `heard from leader ${after.leaderId}`,
+  voteGranted: ({ after }) => `voted for ${after.votedFor}`,
+};
+
+/** The core's reason for a change of role, as a clause. */
+export function reasonText(reason: Transition | Deference, around: Circumstances): string {
+  const text = REASONS[reason];
+  return typeof text === "string" ? text : text(around);
+}
+
+function timeoutText({ before, silenceMs, goneLeader }: Circumstances): string {
+  if (goneLeader !== null) return `detected that leader ${goneLeader} is down`;
+  if (before.role === "candidate") return `had no majority in term ${before.currentTerm}`;
+  if (before.leaderId === null || silenceMs === null) return "had no known leader";
+  return `heard nothing from ${before.leaderId} for ${formatDuration(silenceMs)}`;
+}
+
+/** The core's reason to refuse `request`, as a clause. `mine` is its state at that moment. */
+export function refusalText(
+  reason: Refusal,
+  request: RequestVote | PreVote,
+  mine: RaftView,
 ): string {
-  if (leaderId === null) return "had no known leader";
-  if (leaderGone) return `detected that leader ${leaderId} is down`;
-  if (silenceMs === null) return `never heard from ${leaderId}`;
-  return `heard nothing from ${leaderId} for ${formatDuration(silenceMs)}`;
-}
-
-/** Why a leader stepped down although it saw no higher term. */
-export function reasonToStepDown(nodeId: NodeId, { isStalled, configuration }: RaftView): string {
-  if (isStalled) return "its disk is stalled or full";
-  return isVoter(configuration, nodeId)
-    ? "lost contact with the majority"
-    : "it is no longer a voter";
-}
-
-/** Why this node refused a vote, inferred from its own log, vote and leader (Raft §5.2, §5.4.1). */
-export function refusalReason(request: RequestVote | PreVote, mine: RaftView): string {
-  if (request.term < mine.currentTerm) return `the current term is already ${mine.currentTerm}`;
-  const behind =
-    request.lastLogTerm < mine.lastLogTerm ||
-    (request.lastLogTerm === mine.lastLogTerm && request.lastLogIndex < mine.lastLogIndex);
-  if (behind) {
-    const its = position(request.lastLogIndex, request.lastLogTerm);
-    return `its log ends at ${its}, behind this node's ${position(mine.lastLogIndex, mine.lastLogTerm)}`;
+  const its = position(request.lastLogIndex, request.lastLogTerm);
+  switch (reason) {
+    case "wrongSender":
+      return "the request names another candidate";
+    case "termReached":
+      return `the current term is already ${mine.currentTerm}`;
+    case "alreadyVoted":
+      return `had voted for ${mine.votedFor} already`;
+    case "hearsLeader":
+      return mine.leaderId === null
+        ? "a leader's lease may still be running"
+        : `${mine.leaderId} leads term ${mine.currentTerm}`;
+    case "logBehind":
+      return `its log ends at ${its}, behind this node's ${position(mine.lastLogIndex, mine.lastLogTerm)}`;
+    case "belowVoteFloor":
+      return `its log ends at ${its}, behind this node's before that was damaged`;
   }
-  const votedElsewhere = mine.votedFor !== null && mine.votedFor !== request.candidateId;
-  if (votedElsewhere && request.term === mine.currentTerm) {
-    return `had voted for ${mine.votedFor} already`;
-  }
-  if (mine.leaderId !== null) return `${mine.leaderId} leads term ${mine.currentTerm}`;
-  return "heard from a leader less than an election timeout ago";
 }
 
 function position(index: LogIndex, term: Term): string {

@@ -85,7 +85,7 @@ function promotions(before: RaftView, after: RaftView): EventDraft[] {
     .map((id) => ({
       kind: "promoted",
       severity: "good",
-      text: `now counts ${id} as a voter: it has caught up`,
+      text: `now counts ${id} as a voter`,
       details: { id, index: after.configurationIndex },
     }));
 }

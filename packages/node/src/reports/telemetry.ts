@@ -76,7 +76,6 @@ export class Telemetry implements DriverObserver<KvResult> {
       nodeId: node.identity.nodeId,
       clock: node.clock,
       persistSlowMs: 2 * node.identity.heartbeatIntervalMs,
-      recoveredLastIndex: lastIndexOf(node.directory),
       view: () => node.driver.view(),
       emit: (draft) => this.emit(draft),
     });

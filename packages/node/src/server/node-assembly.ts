@@ -364,6 +364,7 @@ export class NodeAssembly implements MemberParts {
       snapshotLogBytes: this.config.snapshotLogBytes,
       snapshotSendBytesPerSecond: this.config.snapshotSendBytesPerSecond,
       onContradicted: ({ message }) => this.#contradicted(message),
+      coreObserver: this.telemetry.source.decisions,
       observer: new Observers<KvResult>([
         this.#securityObserver(),
         ...(this.security.isSecure ? [new SecureSetting(this)] : []),

@@ -124,7 +124,7 @@ export class Disk {
   #withdraw(loss: string): void {
     this.#loss = loss;
     this.space.stop();
-    this.#node.telemetry.source.withdrawal = "it has lost its files";
+    this.#node.telemetry.source.decisions.withdrawal = "it has lost its files";
     this.#node.telemetry.emit({
       kind: "persistSlow",
       severity: "bad",

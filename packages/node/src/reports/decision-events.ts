@@ -1,0 +1,242 @@
+import type { EntryId, NodeId, PreVote, RaftMessage, RequestVote } from "@quorate/wire";
+import type { Clock } from "../ports/clock.ts";
+import type { Deference, Observer, RaftView, Refusal, Transition } from "../raft/index.ts";
+import { allVoters } from "../raft/index.ts";
+import type { EventDraft } from "./event-text.ts";
+import { formatDuration, formatRange, reasonText, refusalText } from "./event-text.ts";
+
+export interface DecisionEventsOptions {
+  readonly nodeId: NodeId;
+  readonly clock: Clock;
+  /** The node's current Raft state. */
+  readonly view: () => RaftView;
+  readonly emit: (draft: EventDraft) => void;
+}
+
+type Reason = Transition | Deference;
+
+/**
+ * The events of the core's decisions, with the reasons that the core gives. One step of the driver
+ * may hold many decisions, so each is reported before the next message or decision changes the state.
+ */
+export class DecisionEvents implements Observer {
+  /** Why the node has withdrawn from elections, which the core does not know. */
+  withdrawal: string | null = null;
+  readonly #options: DecisionEventsOptions;
+  readonly #voters = new Set<NodeId>();
+  readonly #refusers = new Set<NodeId>();
+  /** The state that the events so far describe. */
+  #reported: RaftView | null = null;
+  /** The reason for a decision that is not reported yet. */
+  #reason: Reason | null = null;
+  /** The sender of the latest message. */
+  #sender: NodeId = "";
+  #request: RequestVote | PreVote | null = null;
+  readonly #heard = { term: 0, atMs: 0 };
+  #goneLeader: NodeId | null = null;
+  #campaignBeganMs = 0;
+  #ledSinceMs = 0;
+
+  constructor(options: DecisionEventsOptions) {
+    this.#options = options;
+  }
+
+  changes(reason: Transition): void {
+    // This one only continues `timerShortened`.
+    if (reason !== "firstInOrder") this.#report();
+    if (reason === "timerShortened") this.#goneLeader = this.#options.view().leaderId;
+    this.#reason = reason;
+  }
+
+  defers(reason: Deference): void {
+    this.#goneLeader = null;
+    if (this.#reason !== null) return;
+    this.#report();
+    this.#reason = reason;
+  }
+
+  refuses(reason: Refusal, isSilent: boolean): void {
+    const request = this.#request;
+    if (isSilent || request === null) return;
+    const why = refusalText(reason, request, this.#report());
+    const { term, lastLogIndex, lastLogTerm } = request;
+    const preVote = request.type === "PreVote";
+    const text = `refused ${this.#sender} a ${preVote ? "pre-vote" : "vote"} for term ${term}: ${why}`;
+    const details = { candidateId: this.#sender, term, preVote, lastLogIndex, lastLogTerm, reason };
+    this.#emit("voteRefused", "warning", text, details);
+  }
+
+  truncates({ index: firstIndex, term }: EntryId): void {
+    const { leaderId, lastLogIndex: lastIndex } = this.#report();
+    const count = lastIndex - firstIndex + 1;
+    const text = `truncated ${count === 1 ? "entry " : ""}${formatRange(firstIndex, lastIndex)}: conflict with term ${term} in the log of leader ${leaderId}`;
+    const details = { firstIndex, lastIndex, count, leaderId, term };
+    this.#emit("entriesTruncated", "warning", text, details);
+  }
+
+  /** Call before the core receives `message`. */
+  onMessageReceived(from: NodeId, message: RaftMessage): void {
+    if (this.#reason !== null) this.#report();
+    this.#sender = from;
+    switch (message.type) {
+      case "AppendEntries":
+      case "InstallSnapshot":
+        // A deposed leader does not end the silence of its successor.
+        if (message.term < this.#heard.term) break;
+        this.#heard.term = message.term;
+        this.#heard.atMs = this.#options.clock.nowMs();
+        break;
+      case "RequestVote":
+      case "PreVote":
+        this.#request = message;
+        break;
+      case "PreVoteReply":
+        if (!message.voteGranted) this.#refusers.add(from);
+        break;
+      case "RequestVoteReply":
+        if (!message.voteGranted) this.#refusers.add(from);
+        // A vote from an earlier term does not count.
+        if (message.voteGranted && message.term === this.#options.view().currentTerm) {
+          this.#voters.add(from);
+        }
+        break;
+      default:
+    }
+  }
+
+  onStep(before: RaftView, after: RaftView): void {
+    this.#reported ??= before;
+    this.#report(after);
+  }
+
+  /** Reports what has changed since the last call, and returns the current state. */
+  #report(after = this.#options.view()): RaftView {
+    const before = this.#reported ?? after;
+    const reason = this.#reason;
+    this.#reported = after;
+    this.#reason = null;
+    const isNewTerm = after.currentTerm !== before.currentTerm;
+    const campaigns = isNewTerm && after.role === "candidate";
+    if (reason !== null && (campaigns || before.role !== after.role)) {
+      this.#roleChanged(reason, before, after);
+    }
+    const voted = this.#voteChanged(before, after);
+    const led = this.#leaderChanged(before, after);
+    if (isNewTerm && !voted && !led && !campaigns) {
+      const details = { term: after.currentTerm, previousTerm: before.currentTerm };
+      this.#emit("termChanged", "info", `entered term ${after.currentTerm}`, details);
+    }
+    this.#transferChanged(before, after);
+    return after;
+  }
+
+  #roleChanged(reason: Reason, before: RaftView, after: RaftView): void {
+    const nowMs = this.#options.clock.nowMs();
+    const silenceMs = this.#heard.term === 0 ? null : Math.round(nowMs - this.#heard.atMs);
+    const { withdrawal } = this;
+    const goneLeader = this.#goneLeader;
+    const why = reasonText(reason, { before, after, silenceMs, goneLeader, withdrawal });
+    const { role: from, currentTerm: previousTerm } = before;
+    const { role: to, currentTerm: term, leaderId, lastLogIndex, lastLogTerm } = after;
+    if (to === "leader") {
+      this.#won(after, nowMs);
+    } else if (to === "preCandidate") {
+      this.#campaignBeganMs = nowMs;
+      const text = `${why}; requested pre-votes for term ${term + 1}`;
+      const details = { from, to, leaderId: before.leaderId, silenceMs, term: term + 1, reason };
+      this.#emit("roleChanged", "warning", text, details);
+    } else if (to === "candidate") {
+      if (from !== "preCandidate") this.#campaignBeganMs = nowMs;
+      this.#voters.clear();
+      const text = `became a candidate in term ${term}${reason === "preVotesWon" ? "" : `: ${why}`}`;
+      this.#emit("electionStarted", "warning", text, { term, lastLogIndex, lastLogTerm, reason });
+    } else if (from === "leader") {
+      const ledMs = Math.round(nowMs - this.#ledSinceMs);
+      const text = `stepped down: ${why} (led term ${previousTerm} for ${formatDuration(ledMs)})`;
+      const details = { term, leaderId, ledTerm: previousTerm, ledMs, reason };
+      this.#emit("steppedDown", reason === "laterTerm" ? "info" : "warning", text, details);
+    } else {
+      const refusedBy = [...this.#refusers].toSorted().join(" ");
+      const details = { from, to, term, previousTerm, leaderId, refusedBy, reason };
+      this.#emit(
+        "roleChanged",
+        "info",
+        `ended its campaign and became a follower: ${why}`,
+        details,
+      );
+    }
+    this.#goneLeader = null;
+    this.#refusers.clear();
+  }
+
+  #won(after: RaftView, nowMs: number): void {
+    this.#ledSinceMs = nowMs;
+    this.#voters.add(this.#options.nodeId);
+    const voters = [...this.#voters].toSorted();
+    const total = allVoters(after.configuration).length;
+    const durationMs = nowMs - this.#campaignBeganMs;
+    const text =
+      `leads term ${after.currentTerm} with ${voters.length} of ${total} votes ` +
+      `(${voters.join(" ")}), elected in ${formatDuration(durationMs)}`;
+    this.#emit("electionWon", "good", text, {
+      term: after.currentTerm,
+      votes: voters.length,
+      of: total,
+      voters: voters.join(" "),
+      durationMs: Math.round(durationMs),
+    });
+  }
+
+  #voteChanged(before: RaftView, after: RaftView): boolean {
+    const { votedFor, currentTerm } = after;
+    const changed = votedFor !== before.votedFor || currentTerm !== before.currentTerm;
+    if (!changed || votedFor === null || votedFor === this.#options.nodeId) return false;
+    const details = { candidateId: votedFor, term: currentTerm };
+    this.#emit("voteGranted", "info", `voted for ${votedFor} in term ${currentTerm}`, details);
+    return true;
+  }
+
+  #leaderChanged(before: RaftView, after: RaftView): boolean {
+    const { leaderId, currentTerm } = after;
+    const sameLeader = leaderId === before.leaderId;
+    if (sameLeader && (leaderId === null || currentTerm === before.currentTerm)) return false;
+    const details = { leaderId, previousLeaderId: before.leaderId, term: currentTerm };
+    if (leaderId === this.#options.nodeId) return false;
+    if (leaderId !== null) {
+      this.#emit("leaderChanged", "info", `follows ${leaderId} in term ${currentTerm}`, details);
+      return true;
+    }
+    if (after.role !== "follower" || before.role === "leader") return false;
+    this.#emit("leaderChanged", "warning", `has no known leader in term ${currentTerm}`, details);
+    return true;
+  }
+
+  #transferChanged(before: RaftView, after: RaftView): void {
+    const [was, is] = [before.transferTarget, after.transferTarget];
+    if (was === is) return;
+    if (was !== null) {
+      const stillLeads = after.role === "leader";
+      // A transfer ends the term. A leader may also step down within it, or for another candidate.
+      const moved = after.currentTerm > before.currentTerm && this.#sender === was;
+      const failure = stillLeads
+        ? `aborted the leadership transfer to ${was}`
+        : `stepped down before the leadership transfer to ${was} completed`;
+      const text = moved ? `transferred leadership to ${was}` : failure;
+      this.#emit("transferEnded", moved ? "good" : "warning", text, { target: was, moved });
+    }
+    if (is !== null) {
+      this.#emit("transferStarted", "info", `started transferring leadership to ${is}`, {
+        target: is,
+      });
+    }
+  }
+
+  #emit(
+    kind: EventDraft["kind"],
+    severity: EventDraft["severity"],
+    text: string,
+    details: EventDraft["details"],
+  ): void {
+    this.#options.emit({ kind, severity, text, details });
+  }
+}
