@@ -77,7 +77,10 @@ export function statusOf(node: Parts, measured: Measured): NodeStatus {
     members: memberStatuses(node, view),
     peers: peerStatuses(node, view, snapshots),
     electionTimerLeft: electionTimerLeft(view),
-    electionTimerMs: null,
+    electionTimerMs:
+      config.slow === true && view.role !== "leader"
+        ? view.electionTimeoutTicks * config.tickIntervalMs
+        : null,
     configurationIndex: view.configurationIndex,
     snapshotIndex: snapshots.index,
     snapshotBytes: snapshots.bytes,
