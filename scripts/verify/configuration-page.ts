@@ -10,12 +10,12 @@ type Row = readonly string[];
 
 /** Descriptions of the variables. The list is checked against the sources. */
 const VARIABLES: Readonly<Record<string, string>> = {
-  COLORTERM: "if set, the dashboard uses 256 colours",
   COLUMNS: "the width of `quorate dash --once` when its output is not a terminal (default 80)",
   HOME: "the parent of `.local/state`, if `XDG_STATE_HOME` is not set",
   INK_SCREEN_READER: "if `true`, the dashboard prints lines of text, as with `--plain`",
   LANG: "like `LC_ALL`, if neither `LC_ALL` nor `LC_CTYPE` is set",
-  LC_ALL: "if the locale is not UTF-8, the dashboard uses only ASCII characters",
+  LC_ALL:
+    "if set to a locale without `UTF-8` in its name, such as `C`, the dashboard prints only ASCII characters",
   LC_CTYPE: "like `LC_ALL`, if that is not set",
   NO_COLOR: "if set, the same as `--no-color`",
   PATH: "determines whether hints start with `quorate` or with `npx quorate`",
@@ -31,7 +31,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   QUORATE_OUTPUT: "the same as `--output`",
   QUORATE_PASSWORD: "the password for `--user`, instead of a prompt",
   QUORATE_TIMEOUT: "the same as `--timeout`",
-  TERM: "`dumb` turns colours off; if the name contains `256`, the dashboard uses 256 colours",
+  TERM: "`dumb` turns colours off",
   XDG_RUNTIME_DIR:
     "where `quorated` puts the lock of a data directory whose path is too long for a Unix socket",
   XDG_STATE_HOME:

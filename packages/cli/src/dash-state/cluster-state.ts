@@ -3,6 +3,7 @@ import type { ClusterReport } from "../cluster/health/report-types.ts";
 import type { FeedLine } from "./event-feed.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
+import type { RecentEntries } from "./recent-entries.ts";
 import type { Timeline } from "./timeline.ts";
 import type { TrafficSample } from "./traffic.ts";
 
@@ -17,6 +18,7 @@ export interface ClusterState {
   readonly clockMs: number;
   readonly feed: readonly FeedLine[];
   readonly samples: readonly TrafficSample[];
+  readonly entries: RecentEntries;
   readonly timeline: Timeline;
   /** The health report, derived from the links and the local processes. */
   readonly report: ClusterReport;

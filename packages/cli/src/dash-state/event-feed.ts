@@ -180,7 +180,9 @@ function appendCommitted(
 }
 
 function committedText({ from, to }: { readonly from: number; readonly to: number }): string {
-  return from === to ? `committed ${to}` : `committed ${from}–${to} (${to - from + 1} entries)`;
+  return from === to
+    ? `committed entry ${to}`
+    : `committed ${from}–${to} (${to - from + 1} entries)`;
 }
 
 function committedRange(event: NodeEvent): { readonly from: number; readonly to: number } | null {

@@ -67,6 +67,7 @@ export interface LogScale {
   /** Number of entries appended in the last ten seconds. */
   readonly recentEntries: number;
   readonly termStarts: Timeline["termStarts"];
+  readonly entries: ClusterState["entries"];
 }
 
 /** Everything that a screen shows. */
@@ -293,6 +294,7 @@ function scaleOf(state: ClusterState, leader: NodeStatus | null): LogScale {
     leader,
     recentEntries: lastIndex - (earlier?.lastIndex ?? lastIndex),
     termStarts: timeline.termStarts,
+    entries: state.entries,
   };
 }
 

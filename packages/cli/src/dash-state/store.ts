@@ -1,4 +1,4 @@
-import type { NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
+import type { DescribedEntry, NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
 import {
   appendNodeEvents,
   appendNote,
@@ -15,6 +15,7 @@ import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { evaluateHealth, withNote } from "./evaluate-health.ts";
+import { withEntries } from "./recent-entries.ts";
 import { EMPTY_TIMELINE } from "./timeline.ts";
 import { addSample } from "./traffic.ts";
 import type { NodeUpdate } from "../cluster/observation/cluster-follower.ts";
@@ -38,6 +39,7 @@ export type DashInput =
   | { readonly kind: "link"; readonly address: string; readonly report: LinkReport }
   | { readonly kind: "local"; readonly nodes: readonly LocalNode[] }
   | { readonly kind: "note"; readonly note: FeedNote }
+  | { readonly kind: "entries"; readonly entries: readonly DescribedEntry[] }
   | { readonly kind: "clock" };
 
 /** The initial state. */
@@ -49,6 +51,7 @@ export function emptyCluster(atMs: number): ClusterState {
     clockMs: atMs,
     feed: [],
     samples: [],
+    entries: new Map(),
     timeline: EMPTY_TIMELINE,
     report: reportCluster([]),
     undecided: 0,
@@ -84,6 +87,8 @@ function applyInput(state: ClusterState, input: DashInput, atMs: number): Cluste
       return { ...state, local: input.nodes, localAtMs: atMs };
     case "note":
       return withNote(state, atMs, input.note);
+    case "entries":
+      return { ...state, entries: withEntries(state.entries, input.entries) };
     case "clock":
       return advanceClock(state, atMs);
   }
@@ -328,6 +333,7 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
     // Terms and indexes start again, so the old lines must not order or absorb new ones.
     feed: state.feed.map((line) => ({ ...line, origin: null, committed: null })),
     samples: [],
+    entries: new Map(),
     timeline: EMPTY_TIMELINE,
     generation: state.generation + 1,
     formerVoters: new Map(

@@ -42,7 +42,9 @@ export function whyPlain({ plain, stdout, env }: DashOptions): string | null {
   return env["TERM"] === "dumb" ? "the terminal cannot move its cursor (TERM=dumb)" : null;
 }
 
-function plainLog({ stdout, ascii, hint }: DashOptions): PlainLog {
+function plainLog(options: DashOptions): PlainLog {
+  const { stdout, hint } = options;
+  const { ascii } = styleOf(options, false);
   return new PlainLog({ hint, ascii, write: (line) => stdout.write(`${line}\n`) });
 }
 

@@ -98,8 +98,10 @@ async function until(dashboard: Dashboard, waitMs: number, isDone: () => boolean
 async function printSteps(
   dashboard: Dashboard,
   kind: Episode["kind"],
-  { stdout, stderr, ascii }: DashOptions,
+  options: DashOptions,
 ): Promise<number> {
+  const { stdout, stderr } = options;
+  const { ascii } = styleOf(options, false);
   const found = await dashboard.player.find(kind, dashboard.model().view.nowMs);
   if (typeof found === "string") {
     await write(stderr, `error: ${printable(found)}\n`);

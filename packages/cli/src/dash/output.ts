@@ -10,11 +10,11 @@ export function styleOf(options: DashOptions, isTerminal: boolean): DrawingStyle
   };
 }
 
-/** False if the locale names an encoding other than UTF-8. Without a locale, UTF-8 is assumed. */
+/** Without a locale, as in most containers, UTF-8 is assumed. */
 function isUnicodeLocale(env: DashOptions["env"]): boolean {
   const set = [env["LC_ALL"], env["LC_CTYPE"], env["LANG"]];
   const locale = set.find((value) => value !== undefined && value !== "") ?? "";
-  return locale === "" || /utf-?8/iu.test(locale) || !locale.includes(".");
+  return locale === "" || /utf-?8/iu.test(locale);
 }
 
 /** Resolves once `text` is flushed, so that the process can exit. */

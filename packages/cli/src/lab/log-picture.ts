@@ -1,4 +1,5 @@
 import type { DescribedEntry, LogIndex, NodeStatus } from "@quorate/wire";
+import { fit, head, widthOf } from "../dash/text/format.ts";
 
 /** One node at one point in a story. For a node that is down, its last known state. */
 export interface NodePicture extends Pick<
@@ -44,7 +45,7 @@ export function asTerms(nodes: readonly NodePicture[], lastIndex: LogIndex): Nod
 }
 
 const COLUMNS_MAX = 76;
-const LABEL_MAX_UNITS = 8;
+const LABEL_MAX_COLUMNS = 8;
 
 /** Draws one row per log, with as many of the newest entries as fit. */
 export function logLines(nodes: readonly NodePicture[]): string[] {
@@ -87,11 +88,11 @@ function cellOf({ entries, commitIndex }: NodePicture, index: number): string {
 function labelOf({ kind, text }: DescribedEntry): string {
   // A prepared entry shows only its term, as in the paper's figures.
   if (text.startsWith(TERM_ONLY)) return "";
-  if (text.startsWith("put ")) return `:${text.slice(4, 4 + LABEL_MAX_UNITS)}`;
+  if (text.startsWith("put ")) return `:${head(text.slice(4), LABEL_MAX_COLUMNS)}`;
   return { noop: ":no-op", joint: ":old+new", members: ":members" }[kind] ?? ":*";
 }
 
 function aligned(cells: readonly string[]): string[] {
-  const width = Math.max(...cells.map(({ length }) => length));
-  return cells.map((cell) => cell.padEnd(width));
+  const width = Math.max(...cells.map(widthOf));
+  return cells.map((cell) => fit(cell, width));
 }

@@ -1,4 +1,29 @@
-import { styleText } from "node:util";
+/**
+ * Numbers of xterm's 256 colours. All are of medium brightness, and so legible on a light and on a
+ * dark background. The first 16 are not: their yellow, green and cyan vanish on white.
+ */
+export const PALETTE = {
+  green: 28,
+  amber: 136,
+  red: 196,
+  blue: 32,
+  violet: 99,
+  pink: 169,
+  orange: 166,
+  teal: 30,
+  grey: 244,
+  darkGrey: 242,
+} as const;
+
+/** The SGR parameters for text in this colour. */
+export function foreground(colour: keyof typeof PALETTE): string {
+  return `38;5;${PALETTE[colour]}`;
+}
+
+/** Applies SGR parameters to `text`. */
+export function styled(code: string, text: string): string {
+  return text === "" ? "" : `\u001B[${code}m${text}\u001B[0m`;
+}
 
 /** The meaning of a span of text. A word or symbol always conveys it too, never colour alone. */
 export type Tone = "good" | "warning" | "bad" | "dim" | "strong";
@@ -6,18 +31,18 @@ export type Tone = "good" | "warning" | "bad" | "dim" | "strong";
 /** Colours text, if colours are enabled. */
 export type Painter = (tone: Tone, text: string) => string;
 
-const FORMATS = {
-  good: "green",
-  warning: "yellow",
-  bad: "red",
-  dim: "dim",
-  strong: "bold",
-} as const;
+/** The SGR parameters of each tone. */
+export const TONE_CODES: Readonly<Record<Tone, string>> = {
+  good: foreground("green"),
+  warning: foreground("amber"),
+  bad: foreground("red"),
+  dim: foreground("grey"),
+  strong: "1",
+};
 
 const plainPainter: Painter = (_tone, text) => text;
 
-const colorPainter: Painter = (tone, text) =>
-  text === "" ? "" : styleText(FORMATS[tone], text, { validateStream: false });
+const colorPainter: Painter = (tone, text) => styled(TONE_CODES[tone], text);
 
 /**
  * Uses colours only on a capable terminal, and not with `--no-color`, a non-empty NO_COLOR or

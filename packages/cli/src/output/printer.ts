@@ -3,7 +3,7 @@ import { EventEmitter, once } from "node:events";
 import { visibleLines, visibleText } from "@quorate/wire/text";
 
 import type { Hints } from "../shell/hints.ts";
-import { type Painter, painterFor } from "./colors.ts";
+import { type Painter, painterFor, TONE_CODES } from "./colors.ts";
 import { jsonDocument, jsonLine, type JsonValue } from "./json.ts";
 import { alignedTable, boxedTable, type Table, tabSeparated } from "./table.ts";
 
@@ -32,7 +32,10 @@ interface PrinterOptions {
 }
 
 /** The escape sequences that a {@link Painter} emits. */
-const COLORS = new RegExp(String.raw`(${String.fromCharCode(27)}\[(?:1|2|22|3[1-3]|39)m)`, "u");
+const COLORS = new RegExp(
+  String.raw`(${String.fromCharCode(27)}\[(?:0|${Object.values(TONE_CODES).join("|")})m)`,
+  "u",
+);
 
 /**
  * Escapes all terminal controls except this program's colours, since text may contain user data.

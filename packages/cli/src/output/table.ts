@@ -11,12 +11,16 @@ export interface TableColumn {
   readonly align?: "left" | "right";
 }
 
-/**
- * A cell's width in terminal columns. Counting code points is enough, because only the last column
- * may hold arbitrary text, and a Unicode width library takes longer to load than `status` to run.
- */
-function widthOf(text: string): number {
-  return Array.from(stripVTControlCharacters(text)).length;
+/** Emoji, and the blocks of Chinese, Japanese and Korean. */
+const WIDE =
+  /\p{Emoji_Presentation}|\uFE0F|[\u1100-\u115F\u2E80-\uA4CF\uAC00-\uD7A3\uF900-\uFAFF\uFF01-\uFF60\u{20000}-\u{3FFFD}]/u;
+
+/** A cell's width in terminal columns. A width library takes longer to load than `status` to run. */
+function widthOf(painted: string): number {
+  const text = stripVTControlCharacters(painted);
+  if (/^[ -~·–…→★✓✗]*$/u.test(text)) return text.length;
+  const characters = [...new Intl.Segmenter().segment(text)];
+  return characters.length + characters.filter(({ segment }) => WIDE.test(segment)).length;
 }
 
 function pad(text: string, width: number, column: TableColumn): string {

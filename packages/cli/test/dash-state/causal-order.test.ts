@@ -148,7 +148,11 @@ describe("events are in causal order", () => {
       eventOf(sequence, "", { kind: "committed", details: { firstIndex: lastIndex, lastIndex } });
     cluster.report();
     cluster.events("n1", [commit(1, 5), eventOf(2, "won", { kind: "electionWon" }), commit(3, 6)]);
-    assert.deepEqual(cluster.feed(), ["cluster committed 5", "n1 won", "cluster committed 6"]);
+    assert.deepEqual(cluster.feed(), [
+      "cluster committed entry 5",
+      "n1 won",
+      "cluster committed entry 6",
+    ]);
   });
 
   it("a repeat is not merged across its opposite, so the last line stays true", () => {

@@ -63,7 +63,7 @@ test("a rebuilt cluster keeps nothing of the old lineage, and is announced once"
     [
       "cluster was rebuilt: earlier events belong to the old cluster",
       ...THREE.map((id) => `${id} started`),
-      "cluster committed 1",
+      "cluster committed entry 1",
     ],
   );
   const { reigns, stints, termStarts } = cluster.state.timeline;
@@ -109,7 +109,7 @@ test("after a full restart, the quorum precedes the commits, and no leader is mi
   cluster.pass(1500);
   assert.deepEqual(cluster.feed().slice(-2), [
     "cluster regained its quorum: 2 of 3 voters up, 2 needed",
-    "cluster committed 1046",
+    "cluster committed entry 1046",
   ]);
 });
 

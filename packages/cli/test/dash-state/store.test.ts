@@ -177,7 +177,7 @@ describe("store: events", () => {
     cluster.pass(1_000);
     const details = { firstIndex: 1_045, lastIndex: 1_045 };
     cluster.events("n1", [eventOf(9, "committed", { kind: "committed", details })]);
-    assert.equal(cluster.feed().at(-1), "cluster committed 1045");
+    assert.equal(cluster.feed().at(-1), "cluster committed entry 1045");
   });
 
   it("what a slower node tells again of commits does not reach back into earlier lines", () => {

@@ -258,12 +258,10 @@ describe("frame: every style says the same", () => {
       for (const [columns, rows] of SIZES) {
         const size = { columns, rows };
         const plain = frameLines(model, size, PLAIN);
-        for (const colours of ["16", "256"] as const) {
-          const coloured = frameLines(model, size, { colours, ascii: false });
-          assertFits(coloured, columns, rows);
-          assert.deepEqual(coloured.map(stripVTControlCharacters), plain);
-          assert.notDeepEqual(coloured.length > 8 ? coloured : ["x"], plain);
-        }
+        const coloured = frameLines(model, size, COLOURED);
+        assertFits(coloured, columns, rows);
+        assert.deepEqual(coloured.map(stripVTControlCharacters), plain);
+        assert.notDeepEqual(coloured.length > 8 ? coloured : ["x"], plain);
       }
     });
 

@@ -97,12 +97,12 @@ test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
     const row = screen.findIndex((line) => line.includes(text));
     return mouseTargets(`\u001B[<0;${(screen[row]?.indexOf(text) ?? 0) + 1};${row + 1}M`, screen);
   };
-  assert.deepEqual(["n3   ●", "speed", "heal", "open", "→ rewind", "HEALTHY"].flatMap(clickOn), [
+  assert.deepEqual(["n3   ●", "speed", "heal", "open", "↓ node", "HEALTHY"].flatMap(clickOn), [
     { nodeId: "n3" },
     { key: "4" },
     { key: "H" },
     { key: "enter" },
-    { key: "right" },
+    { key: "down" },
   ]);
   assert.deepEqual(mouseTargets("\u001B[<64;1;1M\u001B[<0;3;9m\u001B[<65;1;1M", screen), [
     { key: "up" },

@@ -81,7 +81,7 @@ describe("screens: a cluster under load", () => {
     const { press } = SITUATIONS.partitioned();
     for (const key of ["1", "2", "3", "4", "5", "enter", "?"]) {
       for (const size of SIZES) {
-        for (const line of draw(press(key), size).slice(2, -4)) {
+        for (const line of draw(press(key), size).slice(2, -3)) {
           assert.match(line, /^[╭│╰].*[╮│╯]$/u);
           assert.equal(widthOf(line), size.columns, line);
         }

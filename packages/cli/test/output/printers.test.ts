@@ -131,7 +131,7 @@ test("colours of this program stay, where it may use them", () => {
   const environment = { TERM: "xterm" };
   const printer = new Printer({ stdout, stderr: stdout, environment, format: "simple", ...fixed });
   printer.line(`${printer.paint("good", "✓")} done\u0007`);
-  assert.equal(stdout.text, "\u001b[32m✓\u001b[39m done\\x07\n");
+  assert.equal(stdout.text, "\u001b[38;5;28m✓\u001b[0m done\\x07\n");
 });
 
 test("quiet: sentences are left out, tables and documents are not", () => {

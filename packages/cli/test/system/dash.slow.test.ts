@@ -67,7 +67,7 @@ test("dash: on one cluster of three", async (context) => {
       terminal.resize(120, 40);
       await terminal.shows(/Replicated log/u);
       terminal.resize(60, 16);
-      await terminal.shows(/^ ✓ HEALTHY[^\n]*\n╭─ Nodes ─+╮$/mu);
+      await terminal.shows(/^ ✓ HEALTHY[^\n]*\n╭─ Nodes ─.*╮$/mu);
       terminal.resize(40, 8);
       await terminal.shows(/^leader n\d, term \d+, 3\/3 up/u);
       terminal.resize(...STANDARD);
@@ -106,7 +106,7 @@ test("dash: on one cluster of three", async (context) => {
       };
       await after("2", /yes +n1 n2 n3 +put colour=teal/u);
       assert.ok(terminal.pane().hasMouse);
-      terminal.type("\u001B[<0;42;22M");
+      terminal.type("\u001B[<0;50;23M");
       await terminal.shows(/colour +\d+ +1 +teal/u);
       await after("1 x y", /n1 +✗ down[^]*r start/u);
       await after("r", /✓ HEALTHY[^]*started n1/u);

@@ -1,6 +1,6 @@
 import type { AccessChange, DescribedEntry, LogEntry, Operation } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
-import { textOfBytes, visibleText } from "@quorate/wire/text";
+import { startOfText, visibleStart } from "@quorate/wire/text";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { DecodedCommand, ListedChange } from "../kv/commands/kv-command.ts";
 import { memberText } from "./member-events.ts";
@@ -15,7 +15,7 @@ export function describeEntry({ index, term, kind, data }: LogEntry): DescribedE
     index,
     term,
     kind: word,
-    text: text.slice(0, TEXT_MAX_UNITS).toWellFormed(),
+    text: startOfText(text, TEXT_MAX_UNITS).toWellFormed(),
   });
   if (kind === "noop") return as("noop", `no-op: term ${term} begins`);
   if (kind === "configuration") {
@@ -91,6 +91,5 @@ function stepText(step: ListedChange | Operation): string {
 }
 
 function shown(bytes: Uint8Array): string {
-  const text = visibleText(textOfBytes(bytes.subarray(0, SHOWN_MAX_BYTES)));
-  return bytes.length > SHOWN_MAX_BYTES ? `${text}…` : text;
+  return visibleStart(bytes, SHOWN_MAX_BYTES);
 }

@@ -7,6 +7,7 @@ export { expandHome } from "./home-path.ts";
 export { parseLenientJson } from "./lenient-json.ts";
 export { formatLogLine } from "./log-line.ts";
 export { parseShallowJson } from "./shallow-json.ts";
+export { startOfBytes, startOfText, visibleStart } from "./text-start.ts";
 export { parseWholeNumber, plainSpelling } from "./typed-number.ts";
 export { visibleLines, visibleText } from "./visible-text.ts";
 export { wrapHelp } from "./wrap-help.ts";

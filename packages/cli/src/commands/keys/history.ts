@@ -4,7 +4,7 @@ import {
   RequestError,
   type StoredRecord,
 } from "@quorate/client/lib";
-import { textOfBytes, visibleText } from "@quorate/wire/text";
+import { startOfBytes, textOfBytes, visibleText } from "@quorate/wire/text";
 
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -87,7 +87,10 @@ async function printTables(printer: Printer, changes: Changes): Promise<number> 
   };
   for await (const change of changes) {
     const isCut = printer.isTerminal && change.value.length > SHOWN_VALUE_BYTES;
-    const value = shown(printer, change.value.subarray(0, isCut ? SHOWN_VALUE_BYTES : Infinity));
+    const value = shown(
+      printer,
+      isCut ? startOfBytes(change.value, SHOWN_VALUE_BYTES) : change.value,
+    );
     const row = [...cellsOf(printer, change), isCut ? `${value}…` : value];
     rows.push(row);
     count += 1;

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import { startOfBytes } from "@quorate/wire/text";
 import type { QuorateClient } from "@quorate/client/lib";
 
 import { jsonCount } from "../../output/json.ts";
@@ -151,7 +152,7 @@ class EtcdImport {
   #noteTooLarge(key: Uint8Array, value: Uint8Array): void {
     this.#tooLarge += 1;
     if (this.#tooLarge > 1) return;
-    const name = describeKey(key.subarray(0, NAMED_KEY_BYTES));
+    const name = describeKey(startOfBytes(key, NAMED_KEY_BYTES));
     const sizes = `a key of ${key.length} bytes with a value of ${counted(value.length, "byte")}`;
     this.#firstTooLarge = `the first is ${name}${key.length > NAMED_KEY_BYTES ? "…" : ""}: ${sizes}`;
   }

@@ -87,12 +87,11 @@ function changes(...given: Parameters<typeof views>): Binding {
   return { ...views(...given), changes: true };
 }
 
-/** All key bindings, by mode. */
+/** All key bindings, by mode. The footer has room for the first few. */
 export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
   browse: [
     views("up k pageup", "move", "", "select the node above, or scroll up"),
     views("down j pagedown", "move", "node", "select the node below, or scroll down"),
-    views("enter", "inspect", "open", "open the selected node or key"),
     changes("x", "kill", "kill", "kill the selected node with SIGKILL (asks first)"),
     changes(
       "r",
@@ -100,12 +99,13 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
       "restart",
       "start the selected node, or restart it (asks first)",
     ),
-    changes("p", "pauseOrResume", "pause", "pause the selected node (asks first), or resume it"),
     changes("w", "write", "write", "write a key: type key=value, Enter"),
     changes("o", "timeOut", "time out", "make the selected node time out now (up --slow)"),
+    views("e", "replayElection", "replay", "replay the last election in slow motion"),
+    changes("p", "pauseOrResume", "pause", "pause the selected node (asks first), or resume it"),
+    views("enter", "inspect", "open", "open the selected node or key"),
     changes("P", "partition", "partition", "partition the network: choose each node's side"),
     changes("H", "heal", "heal", "heal all network and disk faults (asks first)"),
-    views("e", "replayElection", "replay", "replay the last election in slow motion"),
     changes("l", "demoLoad", "load", "start or stop a gentle demo load on a local cluster"),
     views("space", "freeze", "freeze", "freeze or unfreeze; play or pause a recording"),
     views("left shift+left home", "step", "", "step back one moment, ten, or to the oldest"),

@@ -5,7 +5,7 @@ import {
   type QuorateClient,
   RequestError,
 } from "@quorate/client/lib";
-import { textOfBytes, visibleText } from "@quorate/wire/text";
+import { visibleStart } from "@quorate/wire/text";
 import type { NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
 import { paced } from "../../connection/connection-settings.ts";
@@ -155,5 +155,5 @@ async function lookUpHistory(
 }
 
 export function shown(bytes: Uint8Array): string {
-  return visibleText(textOfBytes(bytes.subarray(0, SHOWN_MAX_BYTES)));
+  return visibleStart(bytes, SHOWN_MAX_BYTES);
 }

@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from "node:util";
+import { cellsOf } from "../diagram/canvas.ts";
 
 /** Enables click and wheel reports in SGR encoding (xterm modes 1000 and 1006), where supported. */
 export const MOUSE_ON = "\u001B[?1000h\u001B[?1006h";
@@ -15,10 +16,15 @@ export function mouseTargets(input: string, lines: readonly string[]): MouseTarg
   return [...input.matchAll(PRESS)].flatMap(([, button = "", column, row]) => {
     const key = WHEEL[button];
     if (key !== undefined) return { key };
-    return button === "0"
-      ? clicked(lines.map(stripVTControlCharacters), Number(column) - 1, Number(row) - 1)
-      : [];
+    return button === "0" ? clicked(lines.map(byCell), Number(column) - 1, Number(row) - 1) : [];
   });
+}
+
+/** A line with one code unit per cell, so that a column is an index. */
+function byCell(line: string): string {
+  return cellsOf(stripVTControlCharacters(line))
+    .map((cell) => (cell.length === 1 ? cell : "?"))
+    .join("");
 }
 
 /** Includes the ASCII forms of the labels. */
@@ -44,7 +50,7 @@ function clicked(lines: readonly string[], column: number, row: number): MouseTa
     const nodeId = nodeOfRow(lines, column, row) ?? nodeOfDiagram(lines, column, row);
     return nodeId === undefined ? [] : [{ nodeId }];
   }
-  const items = [...line.matchAll(/(\[\]|[^\s([─-]+)(?: [a-z]\w*)+/gu)];
+  const items = [...line.matchAll(/(\[\]|[^\s(:[─-]+)(?:[ :][a-z]\w*)+/gu)];
   const item = items.find(({ index, 0: text }) => index <= column && column < index + text.length);
   if (item?.[1] === undefined) return [];
   // A two-character label such as "↑↓" is two keys.

@@ -1,4 +1,4 @@
-import { graphemesOf, printable, widthOf } from "../text/format.ts";
+import { graphemesOf, isNarrow, printable, widthOf } from "../text/format.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 /** A position in cells or, where stated, in braille dots. */
@@ -22,12 +22,9 @@ export const DOTS = { x: 2, y: 4 } as const;
 const BRAILLE_BLANK = 0x28_00;
 const BRAILLE_BITS = [0x01, 0x08, 0x02, 0x10, 0x04, 0x20, 0x40, 0x80] as const;
 
-/** Characters that are known to take one cell. Measuring the others is slow. */
-const NARROW = /^[ -~·…→★☆✓✗‖\u2500-\u25D4]*$/u;
-
 /** The cells of `text`, sanitized. The second cell of a wide character is empty. */
 export function cellsOf(text: string): readonly string[] {
-  if (NARROW.test(text)) return text.split("");
+  if (isNarrow(text)) return text.split("");
   return graphemesOf(printable(text)).flatMap((glyph) => {
     const width = widthOf(glyph);
     // A combining mark would merge with the cell before it.
@@ -56,6 +53,10 @@ export class Canvas {
   write({ x, y }: Point, text: string, ink: Ink): number {
     const cells = cellsOf(text);
     if (!this.#contains({ x, y }, cells.length)) return x;
+    if (cells.length > 0) {
+      this.#cutAt(y * this.width + x);
+      this.#cutAt(y * this.width + x + cells.length);
+    }
     for (const [offset, glyph] of cells.entries()) {
       this.#glyphs[y * this.width + x + offset] = glyph;
       this.#inks[y * this.width + x + offset] = ink;
@@ -85,6 +86,15 @@ export class Canvas {
 
   lines(paint: Paint): string[] {
     return Array.from({ length: this.height }, (_, y) => this.#line(y, paint));
+  }
+
+  /** Erases a wide character that would lose a part, because a text starts or ends before `at`. */
+  #cutAt(at: number): void {
+    if (this.#glyphs[at] !== "") return;
+    let [first, end] = [at, at];
+    while (this.#glyphs[first] === "") first -= 1;
+    while (this.#glyphs[end] === "") end += 1;
+    this.#glyphs.fill(" ", first, end);
   }
 
   #contains({ x, y }: Point, length: number): boolean {

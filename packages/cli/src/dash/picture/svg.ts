@@ -72,7 +72,7 @@ function pathFrom(x: number, y: number, data: string): string {
 /** Each group of words gets an explicit position and length, because fonts differ in width. */
 function textMarkup(text: string, x: number, y: number): string {
   const isOneGlyph = text.length === 1 || (text.length === 2 && graphemesOf(text).length === 1);
-  const fitted = isOneGlyph ? "" : ` textLength="${columnsOf(text) * CELL.width}"`;
+  const fitted = isOneGlyph ? "" : ` textLength="${widthOf(text) * CELL.width}"`;
   return `<text x="${x}" y="${y}"${fitted}>${escapeMarkup(text)}</text>`;
 }
 
@@ -88,28 +88,21 @@ export interface Piece {
 const PAPER = "#14181f";
 const INK = "#d8dee9";
 
-/** Keyed by the SGR codes in `paint.ts`: tones, then terms. */
-const COLOURS: Readonly<Record<string, string>> = {
-  2: "#8591a3",
-  31: "#ff6b6b",
-  32: "#6fd08c",
-  33: "#f0c674",
-  38: "#3fb8d8",
-  140: "#af87d7",
-  60: "#4a5470",
-  166: "#d55e00",
-  74: "#56b4e9",
-  214: "#e69f00",
-  175: "#cc79a7",
-  227: "#f0e442",
-  36: "#009e73",
-};
+/** One of xterm's colours from 16 on: a cube of 6x6x6, and then 24 greys. */
+function hexOf(colour: number): string {
+  const levels = [36, 6, 1].map((stride) => {
+    if (colour >= 232) return 8 + 10 * (colour - 232);
+    const step = Math.floor((colour - 16) / stride) % 6;
+    return step === 0 ? 0 : 55 + 40 * step;
+  });
+  return `#${Buffer.from(levels).toString("hex")}`;
+}
 
 const CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]*)m`, "u");
 
 /** Symbols often come from a fallback font of another width, so each starts a new piece. */
-const SYMBOL = String.raw`[\u2010-\u2BFF]`;
-const WORD = String.raw`[^\s\u2010-\u2BFF]+`;
+const SYMBOL = String.raw`[\u2010-\u2BFF](?:\u200D\S|[\p{M}\p{Emoji_Modifier}])*`;
+const WORD = String.raw`(?:\u200D\S|[^\s\u2010-\u2BFF])+`;
 const PIECE = new RegExp(`${SHAPED}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, "gu");
 
 /** Splits lines painted in 256 colours into pieces. */
@@ -121,28 +114,23 @@ export function piecesOf(lines: readonly string[]): Piece[] {
     for (let at = 0; at < parts.length; at += 2) {
       const [code = "", text = ""] = parts.slice(at, at + 2);
       pieces.push(...piecesOfRun(code.split(";"), text, row, column));
-      column += columnsOf(text);
+      column += widthOf(text);
     }
     return pieces;
   });
 }
 
 function piecesOfRun(codes: readonly string[], run: string, row: number, start: number): Piece[] {
-  const colour = COLOURS[codes.at(-1) ?? ""] ?? INK;
+  const colour = codes.at(-2) === "5" ? hexOf(Number(codes.at(-1))) : INK;
   const isSolid = codes.includes("48") && run !== "";
   const pieces = [...run.matchAll(PIECE)].map(({ index, 0: text }) => ({
     row,
-    column: start + columnsOf(run.slice(0, index)),
+    column: start + widthOf(run.slice(0, index)),
     text,
     colour: isSolid ? PAPER : colour,
     isBold: codes[0] === "1",
   }));
   if (!isSolid) return pieces;
-  const ground = { row, column: start, text: "█".repeat(columnsOf(run)), colour, isBold: false };
+  const ground = { row, column: start, text: "█".repeat(widthOf(run)), colour, isBold: false };
   return [ground, ...pieces];
-}
-
-/** Like `widthOf`, which is slow for the lines and dots that fill most of a screen. */
-function columnsOf(text: string): number {
-  return /^[ -~\u2500-\u259F\u2800-\u28FF]*$/u.test(text) ? text.length : widthOf(text);
 }

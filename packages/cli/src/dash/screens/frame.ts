@@ -17,7 +17,7 @@ import { sentences, wrapWords } from "../text/sentences.ts";
 import { sequencePage, slowMotionPage } from "./slow-motion-page.ts";
 import { speedPage } from "./speed-page.ts";
 import { TABS, type UiState } from "../controls/ui-state.ts";
-import { footerLines, statusLine } from "../widgets/footer.ts";
+import { footerLine, statusLine } from "../widgets/footer.ts";
 import { headerLine } from "../widgets/header.ts";
 
 /** From this height the second line is always there, so that a fault does not shift the page. */
@@ -159,7 +159,7 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   if (!isKnown || leader === null) return [""];
   const keys = `${count(leader.keyCount, 7)} ${leader.keyCount === 1 ? "key" : "keys"}`;
   const commitIndex = Math.max(leader.commitIndex, lastCommitEvent(model));
-  const text = ` quorum ${quorum} · committed up to entry ${commitIndex} · ${keys}`;
+  const text = ` quorum: ${quorum} ${quorum === 1 ? "vote" : "votes"} · committed up to entry ${commitIndex} · ${keys}`;
   return [paint.tone("dim", truncate(text, size.columns))];
 }
 
@@ -173,23 +173,22 @@ function bottomLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   if (!model.hasKeys) {
     return model.ui.message === null ? [] : [statusLine(model.ui, size.columns, paint)];
   }
-  const rows = size.rows >= 24 ? 2 : 1;
-  const keys = footerLines(model, { columns: size.columns, rows }, paint);
   return [
     withNotices(statusLine(model.ui, size.columns, paint), model, size.columns, paint),
     tabsLine(model.ui, size.columns, paint),
-    ...keys,
-    ...blanks(rows - keys.length),
+    footerLine(model, size.columns, paint),
   ];
 }
 
 function tabsLine({ mode, page }: UiState, columns: number, paint: Paint): string {
   const tabs = TABS.map((tab, at) =>
     tab === page
-      ? paint.tone("bold", `[${at + 1} ${tab}]`)
-      : paint.tone("accent", `${at + 1}`) + paint.tone("dim", ` ${tab}`),
+      ? paint.tone("bold", `[${at + 1}:${tab}]`)
+      : paint.tone("accent", `${at + 1}`) + paint.tone("dim", `:${tab}`),
   );
-  const text = ` ${tabs.join("  ")} `;
+  const names = ` ${tabs.join("  ")} `;
+  const labelled = paint.tone("dim", " Pages ") + names;
+  const text = paintedWidthOf(labelled) < columns ? labelled : names;
   const rest = columns - 1 - paintedWidthOf(text);
   if (mode !== "browse" || rest < 0) return paint.tone("frame", "─".repeat(columns));
   return paint.tone("frame", "─") + text + paint.tone("frame", "─".repeat(rest));

@@ -30,6 +30,8 @@ const SYMBOLS: readonly Section[] = [
       ["✗ ?", "bad", "down (refuses); unreachable"],
       ["‖ ≠", "warning", "paused or silent; in a minority"],
       ["12?", "dim", "last value before contact was lost"],
+      ["COMMIT", "dim", "index of its last committed entry"],
+      ["LAG RTT", "dim", "entries behind the leader; round trip"],
     ],
   },
   {
@@ -49,6 +51,7 @@ const SYMBOLS: readonly Section[] = [
     title: "Log",
     items: [
       ["7 ━", "plain", "committed; last digit of its term"],
+      ["7", "dim", "grey: bookkeeping, such as a no-op"],
       ["⁷ ╌", "bold", "not yet committed (━ ╌ under load)"],
       ["!", "bad", "conflicts with the leader's entry"],
       ["· ░", "dim", "missing; compacted or not reported"],

@@ -6,6 +6,7 @@ import type { Paint } from "../text/paint.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 import { timeOfDay } from "../text/format.ts";
 import { type NodeRow, selectView } from "../../dash-state/select.ts";
+import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 
 /** Rows for the entries and for the frame, ruler and legend of the logs. Nodes get the rest. */
@@ -76,19 +77,25 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
       .map(({ id }) => id)
       .join(" ");
   // Entries are always fetched live. For a past moment, keep those whose index and term match.
-  const entries = (lookups.entries ?? []).filter(
-    ({ index, term }) => ui.frozen === null || termIn(status, index, view.scale) === term,
+  const entries = (lookups.entries ?? [])
+    .filter(({ index, term }) => ui.frozen === null || termIn(status, index, view.scale) === term)
+    .slice(-Math.max(1, rows - 1));
+  const lines = entries.map((entry) => [
+    entry.index,
+    entry.term,
+    entry.index <= status.commitIndex ? "yes" : "no",
+    holdersOf(entry),
+    entry.text,
+  ]);
+  const table = grid(
+    [["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines],
+    columns,
+    paint,
   );
-  const lines = entries
-    .slice(-Math.max(1, rows - 1))
-    .map((entry) => [
-      entry.index,
-      entry.term,
-      entry.index <= status.commitIndex ? "yes" : "no",
-      holdersOf(entry),
-      entry.text,
-    ]);
-  return grid([["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines], columns, paint);
+  return table.map((line, row) => {
+    const entry = entries[row - 1];
+    return entry !== undefined && isBookkeeping(entry) ? paint.tone("dim", line) : line;
+  });
 }
 
 /** Compares the marked moment with the displayed one, and lists the events in between. */

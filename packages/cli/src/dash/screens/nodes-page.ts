@@ -4,7 +4,8 @@ import { diagramLines } from "../diagram/draw.ts";
 import { liveScene } from "../diagram/live-scene.ts";
 import { loadRefused } from "../controls/load-key.ts";
 import { eventLines } from "../widgets/event-lines.ts";
-import { graphGrid } from "../widgets/graph.ts";
+import { graphGrid, highestOf } from "../widgets/graph.ts";
+import { latestEntries } from "../widgets/latest-entries.ts";
 import { beside, FRAME_ROWS, note, panel } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
 import { logPanel, shortLogLegend } from "../widgets/log-panel.ts";
@@ -12,6 +13,7 @@ import { nodeTable, type TableRows } from "../widgets/node-table.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 import {
   commitGraph,
+  hasLoad,
   readsGraph,
   requestsGraph,
   syncGraph,
@@ -69,9 +71,10 @@ function roomyTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly 
   if (diagram === null) return null;
   const above = isStory ? [...table, ...logs] : table;
   const rest = { columns: right, rows: rows - above.length };
+  const activity = activityPanels(model, rest, paint);
   const column =
-    rest.rows >= GRAPH_MIN_ROWS
-      ? [...above, ...trafficPanels(model, rest, paint)]
+    activity.length > 0
+      ? [...above, ...activity]
       : [
           ...tablePanel(model, all, { columns: right, hasLog: false, spare: rest.rows }, paint),
           ...(isStory ? logs : []),
@@ -96,17 +99,20 @@ function snugTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly s
   if (size.columns < SNUG.columns || model.narration !== null || !model.hasKeys) return null;
   const left = Math.min(size.columns - SNUG.tableColumns, Math.round(size.columns * 0.42));
   const columns = size.columns - left;
-  const table = tablePanel(model, tableRows(model, Infinity), { columns, hasLog: true }, paint);
+  const all = tableRows(model, Infinity);
+  const tableHeight = all.rows.length + TABLE_ROWS;
   const rows = Math.max(
-    table.length + GRAPH_MIN_ROWS,
+    tableHeight + GRAPH_MIN_ROWS,
     Math.round(size.rows * 0.6),
     SNUG.diagramRows,
   );
   if (size.rows - rows < EVENTS_MIN_ROWS + 2) return null;
   const diagram = diagramPanel(model, { columns: left, rows }, paint);
   if (diagram === null) return null;
-  const traffic = trafficPanels(model, { columns, rows: rows - table.length }, paint);
-  return beside(diagram, [...table, ...traffic]);
+  const activity = activityPanels(model, { columns, rows: rows - tableHeight }, paint);
+  const spare = rows - tableHeight - activity.length;
+  const table = tablePanel(model, all, { columns, hasLog: true, spare }, paint);
+  return beside(diagram, [...table, ...activity]);
 }
 
 /** Everything above the events, in one column: the table with the logs in it, and the traffic. */
@@ -116,8 +122,8 @@ function stackedTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonl
   const table = tablePanel(model, shown, { columns, hasLog: true }, paint);
   const free = size.rows - table.length;
   const rows = Math.min(8, Math.floor(free * 0.42));
-  if (model.narration !== null || rows < GRAPH_MIN_ROWS) return table;
-  return [...table, ...trafficPanels(model, { columns, rows }, paint)];
+  if (model.narration !== null) return table;
+  return [...table, ...activityPanels(model, { columns, rows }, paint)];
 }
 
 function tableRows(model: ScreenModel, fits: number): TableRows {
@@ -135,9 +141,12 @@ function tablePanel(
   paint: Paint,
 ): readonly string[] {
   const { length } = shown.rows;
-  const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : "";
+  const about = layout.hasLog ? "LOG shows the term of each entry" : "";
+  const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : about;
   const size = { columns: layout.columns, rows: length + TABLE_ROWS + (layout.spare ?? 0) };
-  const footer = layout.hasLog ? ` ${shortLogLegend(view, size.columns - 5, paint)} ` : "";
+  const footer = layout.hasLog
+    ? ` ${shortLogLegend(view, size.columns - 5, paint)} `
+    : paint.tone("dim", " LAG entries behind  RTT round trip  ♥ heartbeat interval ");
   return panel({ title: "Nodes", caption, footer }, size, paint, ({ columns }) =>
     nodeTable(view, shown, { columns, hasLog: layout.hasLog }, paint),
   );
@@ -153,17 +162,32 @@ export function diagramPanel(
   const lines = diagramLines(scene, { columns: size.columns - 2, rows: size.rows - 2 }, paint);
   if (lines === null) return null;
   const caption = model.hasKeys && model.ui.mode === "browse" ? "e replays the last election" : "";
-  return panel({ title: "Cluster", caption }, size, paint, () => lines);
+  const footer = paint.tone("dim", " T term  ━ ▅ election timer ");
+  return panel({ title: "Cluster", caption, footer }, size, paint, () => lines);
 }
 
-/** One, two or four graphs. */
+/** Graphs under load, and otherwise the latest entries. No lines if there is nothing to show. */
+function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+  const { view, hasKeys, ui } = model;
+  if (size.rows < GRAPH_MIN_ROWS) return [];
+  if (hasLoad(view.traffic)) return trafficPanels(model, size, paint);
+  // A frame for a bug report must not contain values.
+  if (!hasKeys || view.scale.entries.size === 0) return [];
+  const canLoad = !ui.isLoadRunning && loadRefused(model) === null;
+  const heading = {
+    title: "Latest entries",
+    caption: "grey is bookkeeping",
+    footer: canLoad ? paint.tone("dim", " w writes a key, l starts a load ") : "",
+  };
+  return panel(heading, size, paint, (inner) => latestEntries(view.scale, inner, paint));
+}
+
+/** Up to four graphs, none of them empty. */
 function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { traffic } = model.view;
   const isWide = size.columns >= 78;
   const isTall = size.rows >= (isWide ? 3 : 2) * GRAPH_MIN_ROWS + 2;
-  const canLoad = model.hasKeys && !model.ui.isLoadRunning && loadRefused(model) === null;
-  const first = isWide && isTall ? writesGraph(traffic) : requestsGraph(traffic);
-  const rate = canLoad ? { ...first, idleText: `${first.idleText}; l starts a load` } : first;
+  const rate = isWide && isTall ? writesGraph(traffic) : requestsGraph(traffic);
   const commit = commitGraph(traffic);
   const narrow = isTall ? [[rate], [commit]] : [[rate]];
   const wide = isTall
@@ -172,7 +196,10 @@ function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): read
         [readsGraph(traffic), syncGraph(traffic)],
       ]
     : [[rate, commit]];
-  return graphGrid(isWide ? wide : narrow, size, paint);
+  const lines = (isWide ? wide : narrow)
+    .map((graphs) => graphs.filter((graph) => highestOf(graph) > 0))
+    .filter(({ length }) => length > 0);
+  return graphGrid(lines, size, paint);
 }
 
 /** The latest events below the leadership timeline. A lab story replaces them. */
@@ -184,7 +211,11 @@ export function feedPanel(
   if (narration === null) {
     const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
     return panel({ title: "Events", footer }, size, paint, (inner) =>
-      eventLines(digestOf(view.feed), inner, paint),
+      eventLines(
+        withElection(digestOf(view.feed), view.report.leader?.id, inner.rows),
+        inner,
+        paint,
+      ),
     );
   }
   const rows = size.rows - FRAME_ROWS;
@@ -196,6 +227,17 @@ export function feedPanel(
   return panel({ title, caption: narration.prompt }, size, paint, ({ columns }) =>
     lines.slice(-rows).map(({ text, tone }) => paint.tone(tone, note(text, columns))),
   );
+}
+
+/** The last `rows` lines, except that the current leader's victory never scrolls away. */
+function withElection(
+  feed: readonly FeedLine[],
+  leaderId: string | undefined,
+  rows: number,
+): readonly FeedLine[] {
+  const last = feed.slice(-rows);
+  const won = feed.findLast(({ kind, subject }) => kind === "electionWon" && subject === leaderId);
+  return won === undefined || rows < 2 || last.includes(won) ? last : last.with(0, won);
 }
 
 /**

@@ -1,3 +1,5 @@
+import { COLOUR_CODE, graphemesOf, widthOf } from "./format.ts";
+
 /** The ASCII replacement for every glyph that the dashboard draws. */
 const ASCII_OF: Readonly<Record<string, string>> = {
   "★": "*",
@@ -74,9 +76,19 @@ const ASCII_OF: Readonly<Record<string, string>> = {
   "▼": "v",
 };
 
-/** Converts a painted line to ASCII of the same width. Glyphs without a replacement become "?". */
+/** Converts a painted line to ASCII of the same width. Other characters become one "?" per cell. */
 export function toAscii(line: string): string {
-  return line.replaceAll(/\P{ASCII}/gu, (glyph) => ASCII_OF[glyph] ?? brailleToAscii(glyph) ?? "?");
+  return line
+    .split(COLOUR_CODE)
+    .map((part) => (ASCII.test(part) ? part : graphemesOf(part).map(asciiOf).join("")))
+    .join("");
+}
+
+const ASCII = /^\p{ASCII}*$/u;
+
+function asciiOf(glyph: string): string {
+  if (ASCII.test(glyph)) return glyph;
+  return ASCII_OF[glyph] ?? brailleToAscii(glyph) ?? "?".repeat(widthOf(glyph));
 }
 
 /** The bits of a braille character's four rows of dots, from the top. */

@@ -5,9 +5,20 @@ import { formatBytes } from "@quorate/wire/text";
  * ASCII and the dashboard's own glyphs, which all take one column. Measuring other text needs
  * grapheme segmentation, which is too slow for every line of every frame.
  */
-const NARROW = /^[ -~·×±§²³¹–—…‖⁰⁴-⁹←-↓≠─-▟■▲▸►▼◀◄◆◇◌○●◐★♥✓✗\u2800-\u28FF]*$/u;
+const NARROW = /^[ -~·×±§²³¹–—…‖⁰⁴-⁹←-↓≠─-◔★☆♥✓✗\u2800-\u28FF]*$/u;
 
-const COLOUR_CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[[\d;]*m`, "gu");
+/** It has a group, so that `split` keeps the codes. */
+export const COLOUR_CODE: RegExp = new RegExp(
+  String.raw`(${String.fromCharCode(27)}\[[\d;]*m)`,
+  "gu",
+);
+
+const SEGMENTER = new Intl.Segmenter();
+
+/** Whether each code unit of `text` is a character of one column. */
+export function isNarrow(text: string): boolean {
+  return NARROW.test(text);
+}
 
 /** Columns that `text` takes on a terminal. */
 export function widthOf(text: string): number {
@@ -25,30 +36,47 @@ export function fitPainted(text: string, columns: number): string {
   return missing < 0 ? fit(text.replaceAll(COLOUR_CODE, ""), columns) : text + " ".repeat(missing);
 }
 
-/** Replaces control and invisible characters. The text may come from the network. */
+/**
+ * Replaces control and invisible characters. The text may come from the network. The joiners
+ * within emoji and within Persian or Indic words stay.
+ */
 export function printable(text: string): string {
-  return text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, "?");
+  return text.replaceAll(
+    /(?!(?<=[^\p{ASCII}\p{C}])\p{Join_Control})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
+    "?",
+  );
 }
 
 /** Splits `text` into user-perceived characters. */
 export function graphemesOf(text: string): readonly string[] {
-  return Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment);
+  if (NARROW.test(text)) return text.split("");
+  return Array.from(SEGMENTER.segment(text), ({ segment }) => segment);
+}
+
+/** As many whole characters from the start of `text` as fit in `columns`. */
+export function head(text: string, columns: number): string {
+  if (NARROW.test(text)) return text.slice(0, Math.max(0, columns));
+  let width = 0;
+  for (const { segment, index } of SEGMENTER.segment(text)) {
+    width += widthOf(segment);
+    if (width > columns) return text.slice(0, index);
+  }
+  return text;
+}
+
+/** Like {@link truncate}, but keeps the end of `text`. */
+export function tail(text: string, columns: number): string {
+  if (widthOf(text) <= columns) return text;
+  const characters = graphemesOf(text);
+  let width = 1;
+  const dropped = characters.findLastIndex((one) => (width += widthOf(one)) > columns);
+  return `…${characters.slice(dropped + 1).join("")}`;
 }
 
 /** Truncates `text` to at most `columns`, with an ellipsis if it was too long. */
 export function truncate(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
-  if (columns <= 0) return "";
-  if (NARROW.test(text)) return `${text.slice(0, columns - 1)}…`;
-  let kept = "";
-  let width = 0;
-  for (const segment of graphemesOf(text)) {
-    const next = width + widthOf(segment);
-    if (next > columns - 1) break;
-    kept += segment;
-    width = next;
-  }
-  return `${kept}…`;
+  return columns <= 0 ? "" : `${head(text, columns - 1)}…`;
 }
 
 /** Pads or truncates `text` to exactly `columns`. */

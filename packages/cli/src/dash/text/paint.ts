@@ -1,7 +1,8 @@
 import type { Term } from "@quorate/wire";
+import { foreground, PALETTE, styled, TONE_CODES } from "../../output/colors.ts";
 
-/** How many colours the terminal has; `none` also means no bold and no dim. */
-export type ColourDepth = "none" | "16" | "256";
+/** `none` also means no bold. A terminal with fewer colours picks the nearest ones. */
+export type ColourDepth = "none" | "256";
 
 /** A text style. A tone never carries information that the glyph or word does not. */
 export type Tone =
@@ -16,7 +17,7 @@ export type Tone =
   | "accent"
   /** Latencies. */
   | "latency"
-  /** Frames, axes and idle links: fainter than `dim`. */
+  /** Frames, axes and idle links. */
   | "frame";
 
 /** Adds terminal colours to text. Painted text must not be painted again. */
@@ -26,56 +27,34 @@ export interface Paint {
   term(term: Term, text: string, fill: "solid" | "open"): string;
 }
 
-const TONE_CODES: Readonly<Record<Exclude<Tone, "plain">, string>> = {
-  bold: "1",
-  dim: "2",
-  good: "32",
-  warning: "33",
-  bad: "31",
-  leader: "1;32",
-  accent: "36",
-  latency: "35",
-  frame: "2",
-};
-
-/** With 256 colours. These are legible on dark and on light backgrounds. */
-const TONE_CODES_256: typeof TONE_CODES = {
+const CODES: Readonly<Record<Exclude<Tone, "plain">, string>> = {
   ...TONE_CODES,
-  accent: "38;5;38",
-  latency: "38;5;140",
-  frame: "38;5;60",
+  bold: TONE_CODES.strong,
+  leader: `1;${TONE_CODES.good}`,
+  accent: foreground("blue"),
+  latency: foreground("pink"),
+  frame: foreground("darkGrey"),
 };
 
-/** Terms cycle through six colours that the colour-blind can tell apart (Okabe and Ito). */
-const TERM_COLOURS_256 = [166, 74, 214, 175, 227, 36] as const;
-const TERM_COLOURS_16 = [1, 6, 3, 5, 7, 2] as const;
+/** Warm and cool colours alternate, so that the colour-blind can tell successive terms apart. */
+const TERM_COLOURS = ["pink", "blue", "orange", "violet", "amber", "teal"] as const;
+
+const BLACK_TEXT = "38;5;16";
 
 export function createPaint(depth: ColourDepth): Paint {
   if (depth === "none") return { tone: (_tone, text) => text, term: (_term, text) => text };
-  const codes = depth === "256" ? TONE_CODES_256 : TONE_CODES;
   return {
-    tone: (tone, text) => (tone === "plain" ? text : wrap(codes[tone], text)),
-    term: (term, text, fill) => wrap(termCode(term, fill, depth), text),
+    tone: (tone, text) => (tone === "plain" ? text : styled(CODES[tone], text)),
+    term: (term, text, fill) => styled(termCode(term, fill), text),
   };
 }
 
-function wrap(code: string, text: string): string {
-  return text === "" ? "" : `\u001B[${code}m${text}\u001B[0m`;
+function termCode(term: Term, fill: "solid" | "open"): string {
+  const colour = TERM_COLOURS[term % TERM_COLOURS.length] ?? TERM_COLOURS[0];
+  return fill === "solid" ? `${BLACK_TEXT};48;5;${PALETTE[colour]}` : `1;${foreground(colour)}`;
 }
 
-function termCode(term: Term, fill: "solid" | "open", depth: "16" | "256"): string {
-  const at = term % TERM_COLOURS_256.length;
-  if (depth === "256") {
-    const colour = TERM_COLOURS_256[at] ?? TERM_COLOURS_256[0];
-    return fill === "solid" ? `30;48;5;${colour}` : `38;5;${colour}`;
-  }
-  const colour = TERM_COLOURS_16[at] ?? TERM_COLOURS_16[0];
-  return fill === "solid" ? `30;4${colour}` : `3${colour}`;
-}
-
-/** Detects the colour depth from `NO_COLOR`, `COLORTERM` and `TERM`. */
+/** No colours with `NO_COLOR` or `TERM=dumb`. */
 export function colourDepthOf(env: Readonly<Record<string, string | undefined>>): ColourDepth {
-  const term = env["TERM"] ?? "";
-  if ((env["NO_COLOR"] ?? "") !== "" || term === "dumb") return "none";
-  return term.includes("256") || (env["COLORTERM"] ?? "") !== "" ? "256" : "16";
+  return (env["NO_COLOR"] ?? "") !== "" || env["TERM"] === "dumb" ? "none" : "256";
 }

@@ -1,5 +1,5 @@
 import { reportSecurity } from "../../cluster/health/security-report.ts";
-import { printable, truncate, widthOf } from "./format.ts";
+import { head, printable, truncate, widthOf } from "./format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 
 type Hint = (text: string) => string;
@@ -51,7 +51,7 @@ function changeOf(row: NodeRow, hint: Hint): readonly string[] {
   }
 }
 
-/** `texts` wrapped at spaces to `columns`, at most `rows` lines. */
+/** `texts` wrapped to `columns`, at most `rows` lines. Text without spaces, such as Chinese, wraps too. */
 export function wrapWords(
   texts: readonly string[],
   size: { readonly columns: number; readonly rows: number },
@@ -61,14 +61,21 @@ export function wrapWords(
     let line = "";
     for (const word of text.split(" ")) {
       const longer = line === "" ? word : `${line} ${word}`;
-      if (widthOf(longer) > size.columns && line !== "") {
-        lines.push(line);
-        line = word;
-      } else {
+      if (widthOf(longer) <= size.columns) {
         line = longer;
+        continue;
       }
+      if (line !== "") lines.push(line);
+      lines.push(...piecesOf(word, size.columns));
+      line = lines.pop() ?? "";
     }
     lines.push(line);
   }
   return lines.slice(0, size.rows).map((line) => truncate(line, size.columns));
+}
+
+function piecesOf(word: string, columns: number): string[] {
+  const first = head(word, columns);
+  if (first === word || first === "") return [word];
+  return [first, ...piecesOf(word.slice(first.length), columns)];
 }

@@ -1,5 +1,5 @@
 import { changesRefused, faultRefused, isFaultAction } from "../controls/actions.ts";
-import { fit, graphemesOf, printable, truncate, widthOf } from "../text/format.ts";
+import { fit, printable, tail, truncate, widthOf } from "../text/format.ts";
 import { type Binding, KEYMAP, keyLabel } from "../controls/keymap.ts";
 import { loadRefused } from "../controls/load-key.ts";
 import type { UiState } from "../controls/ui-state.ts";
@@ -7,22 +7,15 @@ import { severityGlyph, severityTone } from "./event-lines.ts";
 import type { Paint } from "../text/paint.ts";
 import type { Situation } from "../controls/cluster-actions.ts";
 
-/** The keys of the current mode. Disabled keys are in parentheses. */
-export function footerLines(
-  facts: Situation,
-  size: { readonly columns: number; readonly rows: number },
-  paint: Paint,
-): readonly string[] {
+/** As many keys of the current mode as fit in one line. Disabled keys are in parentheses. */
+export function footerLine(facts: Situation, columns: number, paint: Paint): string {
   const items = footerItems(facts);
-  let lines = wrapItems(items, size.columns);
+  let width = items.reduce((sum, { text }) => sum + widthOf(text) + 2, 0);
   // The last two items, help and quit, are never dropped.
-  for (let drop = items.length - 3; drop >= 0 && lines.length > size.rows; drop -= 1) {
-    items.splice(drop, 1);
-    lines = wrapItems(items, size.columns);
+  while (width > columns && items.length > 2) {
+    width -= widthOf(items.splice(-3, 1)[0]?.text ?? "") + 2;
   }
-  return lines
-    .slice(0, size.rows)
-    .map((line) => line.map((item) => ` ${paintItem(item, paint)}`).join(" "));
+  return items.map((item) => ` ${paintItem(item, paint)}`).join(" ");
 }
 
 function paintItem({ text, isOff }: FooterItem, paint: Paint): string {
@@ -34,21 +27,6 @@ function paintItem({ text, isOff }: FooterItem, paint: Paint): string {
 interface FooterItem {
   readonly text: string;
   readonly isOff: boolean;
-}
-
-function wrapItems(items: readonly FooterItem[], columns: number): readonly FooterItem[][] {
-  const lines: FooterItem[][] = [[]];
-  let width = 0;
-  for (const item of items) {
-    const itemWidth = widthOf(item.text) + 2;
-    if (width > 0 && width + itemWidth > columns) {
-      lines.push([]);
-      width = 0;
-    }
-    lines.at(-1)?.push(item);
-    width += itemWidth;
-  }
-  return lines;
 }
 
 function footerItems(facts: Situation): FooterItem[] {
@@ -131,14 +109,4 @@ export function statusLine(ui: UiState, columns: number, paint: Paint): string {
   const text = fit(printable(ui.message.text), columns - 3).trimEnd();
   const glyph = paint.tone(severityTone(ui.message.severity), severityGlyph(ui.message.severity));
   return ` ${glyph} ${text}`;
-}
-
-/** The end of `text`, so that the cursor stays visible. */
-function tail(text: string, columns: number): string {
-  if (widthOf(text) <= columns) return text;
-  const characters = [...graphemesOf(text)];
-  while (characters.length > 0 && widthOf(characters.join("")) > columns - 1) {
-    characters.shift();
-  }
-  return `…${characters.join("")}`;
 }

@@ -58,7 +58,7 @@ function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
   const footer = timeAxis(graph.spanMs, size.columns - LABEL_COLUMNS - 2, paint);
   return panel({ ...graph, footer }, size, paint, ({ columns, rows }) => {
     const plot = { columns: Math.max(0, columns - LABEL_COLUMNS - 2), rows };
-    const highest = Math.max(0, ...graph.series.flatMap(({ values }) => values.map(Number)));
+    const highest = highestOf(graph);
     const top = roundUp(Math.max(graph.least, highest));
     const lines = plotLines(graph, top, plot, paint);
     if (highest === 0 && rows > 1) {
@@ -66,6 +66,11 @@ function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
     }
     return lines.map((line, row) => axisCell(top, row, rows, paint) + line);
   });
+}
+
+/** 0 if the graph is empty. */
+export function highestOf({ series }: Graph): number {
+  return Math.max(0, ...series.flatMap(({ values }) => values.map(Number)));
 }
 
 /** The next round number whose half is round too. */

@@ -48,7 +48,7 @@ export function logPanel(
   });
   const legend = logLegend(view, columns - 6, paint);
   const lines = [
-    paint.tone("dim", " ".repeat(nameColumns + 3) + ruler(window) + headings),
+    paint.tone("dim", "index".padEnd(nameColumns + 3) + ruler(window) + headings),
     ...strips,
     ...legend.slice(0, -1).map((line) => `  ${line}`),
   ];
@@ -56,7 +56,7 @@ export function logPanel(
     title: "Replicated log",
     caption:
       window.step === 1
-        ? "a digit is an entry and shows its term"
+        ? `a digit is an entry and shows its term${view.scale.entries.size > 0 ? "; grey is bookkeeping" : ""}`
         : `${window.step} entries per column`,
     footer: ` ${legend.at(-1) ?? ""} `,
   };

@@ -1,5 +1,6 @@
 import type { NodeStatus, Term } from "@quorate/wire";
 import { reportedTermAt } from "../../cluster/health/node-health.ts";
+import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import type { LogScale } from "../../dash-state/select.ts";
 import type { Paint } from "../text/paint.ts";
 
@@ -40,7 +41,8 @@ export function logWindow({ lastIndex: to, recentEntries }: LogScale, columns: n
  * - `·` if the entry is missing, `░` if it is compacted or its term was not reported;
  * - `!` if the leader's entry has a different term, so this one will be truncated (Raft §5.3).
  *
- * A stale strip, from before contact was lost, is dimmed. Under load each term is a labelled band.
+ * Bookkeeping entries are dimmed, as is a stale strip, from before contact was lost.
+ * Under load each term is a labelled band.
  */
 export function logStrip(
   { status, scale, window }: LogPicture,
@@ -50,7 +52,10 @@ export function logStrip(
   const runs: Cell[] = [];
   for (let index = window.from; index <= window.to; index += window.step) {
     const leaderTerm = scale.leader === null ? null : termIn(scale.leader, index, scale);
-    const cell = cellOf(index, termIn(status, index, scale), leaderTerm, status);
+    const plain = cellOf(index, termIn(status, index, scale), leaderTerm, status);
+    const entry = window.step === 1 ? scale.entries.get(index) : undefined;
+    const cell: Cell =
+      entry?.term === plain.term && isBookkeeping(entry) ? { ...plain, fill: "dim" } : plain;
     const last = runs.at(-1);
     if (last !== undefined && last.term === cell.term && last.fill === cell.fill) {
       runs[runs.length - 1] = { ...last, text: last.text + cell.text };
@@ -82,7 +87,7 @@ interface Cell {
   readonly text: string;
   /** Null for a missing, unknown or conflicting entry. */
   readonly term: Term | null;
-  readonly fill: "solid" | "open" | "conflict";
+  readonly fill: "solid" | "open" | "dim" | "conflict";
 }
 
 function cellOf(
@@ -108,6 +113,7 @@ export function superscriptOf(term: Term): string {
 
 function paintCell(cell: Cell, paint: Paint): string {
   if (cell.fill === "conflict") return paint.tone("bad", cell.text);
+  if (cell.fill === "dim") return paint.tone("dim", cell.text);
   if (cell.term === null) return paint.tone(cell.text.endsWith("░") ? "frame" : "dim", cell.text);
   return cell.fill === "solid"
     ? paint.term(cell.term, cell.text, "open")

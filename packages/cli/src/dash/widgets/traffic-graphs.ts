@@ -6,6 +6,18 @@ import type { Graph, Series } from "./graph.ts";
 type Traffic = ClusterView["traffic"];
 type ValueOf = (sample: TrafficSample) => number | null;
 
+/** Two seconds. */
+const LOAD_MIN_SAMPLES = 4;
+
+/** Whether the graphs would show a load, and not just a few requests that someone typed. */
+export function hasLoad({ samples }: Traffic): boolean {
+  let run = 0;
+  return samples.some(({ writesPerSecond, readsPerSecond }) => {
+    run = (writesPerSecond ?? 0) + (readsPerSecond ?? 0) > 0 ? run + 1 : 0;
+    return run >= LOAD_MIN_SAMPLES;
+  });
+}
+
 /** Writes applied per second. */
 export function writesGraph(traffic: Traffic): Graph {
   return {
