@@ -113,7 +113,8 @@ export async function startServer(
   dependencies: ServerDependencies = {},
 ): Promise<QuorateServer> {
   checkNodeConfig(given);
-  const config = await withOwnName(given);
+  // A plain copy, because later spreads would drop getters and inherited fields, such as `security`.
+  const config = await withOwnName(withDefaults(given) as NodeConfig);
   const { clock = systemClock } = dependencies;
   const log = limitedLog(dependencies.log ?? silentLogger(), clock);
   // First, so that a bad key leaves no new data directory behind.

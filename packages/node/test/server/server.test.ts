@@ -443,6 +443,15 @@ test("server: the inherited fields of a program's configuration count", async (t
   assert.deepEqual([storeMaxBytes, faultsAllowed], [1_000_000, true]);
 });
 
+test("server: a node that finds its own name keeps an inherited security setting", async (t) => {
+  const [parsed] = await localConfigs(t, 1);
+  const source = { kind: "clusterKey", path: `${parsed.dataDirectory}.missing`, names: [] };
+  const config = { ...parsed, nodeId: "", autoJoin: true, bootstrap: false };
+  Object.setPrototypeOf(config, { security: { source, isSecure: true } });
+  const signal = AbortSignal.abort(new Error("it listened without TLS"));
+  await assert.rejects(startServer(config, { signal }), /cluster-key/u);
+});
+
 test("server: reads that are taken back while they wait make room for what follows", async (t) => {
   let frozenMs: number | null = null;
   const clock = {
