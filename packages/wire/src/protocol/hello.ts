@@ -156,7 +156,7 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   /** From a node: it knows all requests up to this level. Those of 0.3.0 and earlier have level 0. */
   requestLevel: t.orNil(t.optional(t.integer, 0)),
   /** From a node: it has the setting `slow`, so a client should wait ten times as long for it. */
-  isSlow: t.flag,
+  isSlow: t.orNil(t.flag),
 });
 
 /** What is valid as `from` depends on `role`, which follows it. */

@@ -61,6 +61,14 @@ test("levels: a request is known only to a node whose hello has its level and it
   assert.equal(isKnown(2, []), false);
 });
 
+test("hello: a field that 0.3.0 ignores may be nil", () => {
+  const { Hello } = CODECS;
+  const hello = { ...clientHello("n1", "b1"), versionsMaxBytes: 1 };
+  const released = unpackFields(encodeFrame(hello).subarray(FRAME_PREFIX_BYTES));
+  const nils = Object.keys(Hello.schema).map(() => null);
+  assert.deepEqual(Hello.fromFields([...released, ...nils]), Hello.fromFields(released));
+});
+
 test("levels: only the requests of 0.3.0 have none", () => {
   const released = Object.values(CLIENT_REQUESTS).filter(({ level = 0 }) => level === 0);
   assert.equal(released.length, 43, "a new request needs a level, or it is sent to older nodes");
