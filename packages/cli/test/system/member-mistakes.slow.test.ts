@@ -4,6 +4,8 @@ import type { Socket } from "node:net";
 import { createServer } from "node:net";
 import { test } from "node:test";
 
+import { until } from "@quorate/testkit/eventually";
+
 import { LocalQuorate } from "./local-quorate.ts";
 
 interface Failure {
@@ -53,10 +55,11 @@ test("members: with one of three down no change costs the quorum, and a forced o
 
   await context.test("a voter that is needed is not removed, by none of the commands", async () => {
     for (const command of [["member", "remove"], ["remove-node"]]) {
-      const { stderr } = await quorate.fail(1, ...command, other);
-      // On a busy machine the leader may have changed, and the live voter may be late as well.
-      const silent = /voters respond \(not (.*?)\), the quorum is 2|silent: (.*)/u.exec(stderr);
-      assert.ok((silent?.[1] ?? silent?.[2])?.includes(down) === true, stderr);
+      // Every attempt must be refused. A new leader needs an election timeout to know who is silent.
+      const exact = `1 of 2 voters respond (not ${down}), the quorum is 2`;
+      await until(`the refusal "${exact}"`, async () =>
+        (await quorate.fail(1, ...command, other)).stderr.includes(exact),
+      );
     }
     assert.equal(await quorate.succeed("put", "k", "1"), "OK\n");
   });
