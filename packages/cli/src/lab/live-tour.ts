@@ -63,7 +63,7 @@ export class LiveTour {
     await this.#pause();
     await this.#announce(
       "Tour 2/6: A write",
-      `A client is going to send x=1 to the leader, ${leader}, which copies it to every log. Once 3 of the 5 nodes have it, it is committed and can never be lost.`,
+      `A client sends x=1 to the leader, ${leader}, which copies it to every log. Once 3 of the 5 nodes have it, it is committed and can never be lost.`,
     );
     await this.#write(leader, "1");
     await this.#pause();

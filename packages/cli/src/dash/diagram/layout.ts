@@ -128,7 +128,8 @@ function clientAmong(area: Rect, taken: readonly Rect[]): Rect | null {
     width: CLIENT_WIDTH,
     height: 1,
   }));
-  return spots.find((spot) => isClear(spot, taken, { x: 2, y: 1 })) ?? null;
+  const clearBy = (y: number) => spots.find((spot) => isClear(spot, taken, { x: 2, y }));
+  return clearBy(1) ?? clearBy(0) ?? null;
 }
 
 /** Divides the width: each side gets room for one box, and a share of the rest by its size. */

@@ -108,7 +108,9 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
   );
 }
 
-function idleStyle({ a, b, there, back }: Pair, { nodes }: Scene): LineStyle | null {
+function idleStyle({ a, b, there, back }: Pair, { nodes, isMoving }: Scene): LineStyle | null {
+  // Followers exchange no messages, and their links would distract from those that travel.
+  if (isMoving === true && a.role === "follower" && b.role === "follower") return null;
   if (a.role === "unknown" || b.role === "unknown") return null;
   return (there ?? back) !== undefined && nodes.length <= IDLE_LINKS_NODES_MAX ? IDLE : null;
 }

@@ -76,7 +76,7 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
 function drawWorkings(
   canvas: Canvas,
   node: SceneNode,
-  { log, timer, copies }: Workings,
+  { log, timer, tally }: Workings,
   rect: Rect,
 ): void {
   const margin = rect.width > 21 ? 2 : 1;
@@ -84,7 +84,7 @@ function drawWorkings(
   const role = roleOf(node, width, false);
   const isTall = rect.height > 4;
   const room = isTall ? width : width - widthOfSpans(role) - 1;
-  const detail = countsOf(node, copies).find((spans) => widthOfSpans(spans) <= room) ?? [];
+  const detail = countsOf(node, tally).find((spans) => widthOfSpans(spans) <= room) ?? [];
   const head: Span[][] = isTall ? [role, detail] : [[...role, [" ", "plain"], ...detail]];
   for (const [row, spans] of [...head, logCells(log, width)].entries()) {
     writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
@@ -98,27 +98,22 @@ function drawWorkings(
 }
 
 /** Ways to show the votes or copies that a node has, or else its own vote. Longest first. */
-function countsOf(
-  { votes, votedFor, note, role, id }: SceneNode,
-  copies: Workings["copies"],
-): Span[][] {
-  const tally = votes ?? copies;
+function countsOf({ votedFor, note, role, id }: SceneNode, tally: Workings["tally"]): Span[][] {
   if (tally === null) {
     if (note !== null) return [[[note, "warning"]]];
     if (role !== "follower" || votedFor === null || votedFor === id) return [];
     return ["voted for ", "voted "].map((words) => [[words + votedFor, "dim"]]);
   }
-  const { granted = 0, needed } = tally;
-  const [one, many] = votes === null ? ["copy", "copies"] : ["vote", "votes"];
-  const counted = `${granted} ${granted === 1 ? one : many}`;
+  const { count: granted, needed, of } = tally;
+  const counted = `${granted} ${granted === 1 ? { votes: "vote", copies: "copy" }[of] : of}`;
   const ballots: Span[] = [
     ["■".repeat(granted), "good"],
     ["□".repeat(Math.max(0, needed - granted)), "dim"],
   ];
   return [
-    [...ballots, [` ${counted}, needs ${needed}`, "bold"]],
+    [...ballots, [` ${counted}${granted < needed ? `, needs ${needed}` : ": majority"}`, "bold"]],
     [...ballots, [` ${counted}`, "bold"]],
-    [[counted, "bold"]],
+    [[counted, granted < needed ? "bold" : "leader"]],
     ballots,
   ];
 }

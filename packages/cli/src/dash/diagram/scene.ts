@@ -57,8 +57,12 @@ export interface Workings {
   readonly log: readonly SceneEntry[];
   /** All timers are drawn to the scale of the longest timeout, so the shortest bar expires first. */
   readonly timer: { readonly leftMs: number; readonly longestMs: number } | null;
-  /** The copies of its oldest uncommitted write that a leader knows of. */
-  readonly copies: { readonly granted: number; readonly needed: number } | null;
+  /** The votes that it has received, or the copies of its latest write that a leader knows of. */
+  readonly tally: {
+    readonly of: "votes" | "copies";
+    readonly count: number;
+    readonly needed: number;
+  } | null;
 }
 
 export interface SceneEntry {
@@ -99,6 +103,6 @@ export interface SceneMessage extends StepMessage {
   readonly progress: number;
   /** For a place where the label does not fit. */
   readonly shortLabel?: string;
-  /** A heartbeat or its reply, which is drawn lightly. */
+  /** A heartbeat, bookkeeping or a reply to them. It is drawn lightly. */
   readonly isRoutine?: boolean;
 }

@@ -1,4 +1,5 @@
 import type { DescribedEntry, NodeId, NodeStatus } from "@quorate/wire";
+import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import type { Append } from "../../playback/trace-event.ts";
 import type { SceneEntry } from "../diagram/scene.ts";
@@ -12,10 +13,6 @@ const NAME_COLUMNS = 12;
 export function nameOf(entry: DescribedEntry | undefined): string | null {
   if (entry === undefined || isBookkeeping(entry)) return null;
   return truncate(printable(entry.text.replace(/^put /u, "")), NAME_COLUMNS);
-}
-
-function isBookkeeping({ kind }: DescribedEntry): boolean {
-  return !["put", "delete", "txn", "changes", "mixedChanges", "application"].includes(kind);
 }
 
 /** The latest entries of a node's log. */
@@ -35,9 +32,14 @@ export function logOf(
   return entries;
 }
 
-/** The names of the writes that an AppendEntries of `sender` carries. */
+/** The names of the writes in this part of the log of `sender`. */
 export function writesIn(
-  { prevLogIndex, prevLogTerm, lastIndex, lastTerm }: Append,
+  {
+    prevLogIndex,
+    prevLogTerm,
+    lastIndex,
+    lastTerm,
+  }: Pick<Append, "prevLogIndex" | "prevLogTerm" | "lastIndex" | "lastTerm">,
   sender: NodeId,
   { rows, scale }: ClusterView,
   { entryAt }: Activity,

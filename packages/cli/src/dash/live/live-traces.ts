@@ -9,7 +9,7 @@ const RETRY_MS = 1000;
 const DESCRIBED_MAX = 1000;
 
 /** How many of the latest entries the live view may draw. */
-export const ENTRIES_SHOWN = 40;
+export const ENTRIES_SHOWN = 100;
 
 /** What the nodes of a slow cluster have just done. */
 export interface Activity {
@@ -83,6 +83,7 @@ export class LiveTraces {
   async #read(node: Followed, address: string, status: NodeStatus): Promise<void> {
     const { trace } = node;
     const described = this.#described;
+    const isRetry = node.nextReadMs > 0;
     node.nextReadMs = Infinity;
     try {
       const inspector = this.#inspect(address);
@@ -100,7 +101,9 @@ export class LiveTraces {
     } catch (error) {
       if (!(error instanceof RequestError)) node.trace = new LiveTrace(status.nodeId);
       const why = error instanceof Error ? error.message : String(error);
-      node.problem = `${status.nodeId}'s messages are missing: cannot read its trace: ${why}`;
+      // The first failure may be that of a node that has just been killed.
+      if (isRetry)
+        node.problem = `${status.nodeId}'s messages are missing: cannot read its trace: ${why}`;
       node.nextReadMs = this.#nowMs() + RETRY_MS;
     }
   }

@@ -1,9 +1,9 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import type { ClusterView } from "../../dash-state/select.ts";
 import { labelOf, verdictOf } from "../../playback/message-wording.ts";
-import { type Exchanged, isExchange, type TraceEvent } from "../../playback/trace-event.ts";
+import { type Exchanged, isExchange, isTurn, type TraceEvent } from "../../playback/trace-event.ts";
 import { liveScene } from "../diagram/live-scene.ts";
-import type { Scene, SceneEntry, SceneMessage, SceneNode, Workings } from "../diagram/scene.ts";
+import type { Scene, SceneMessage, SceneNode, Workings } from "../diagram/scene.ts";
 import { logOf, writesIn } from "./entries.ts";
 import type { Activity } from "./live-traces.ts";
 import { latestWrite } from "./writes.ts";
@@ -13,6 +13,8 @@ const LINGER_MS = 100;
 
 /** A client's messages are not delayed, so they are drawn quickly and then stay. */
 const CLIENT_MS = { flight: 200, shown: 2000 } as const;
+
+const TALLY_MS = 4000;
 
 /** The scene of a slow cluster: the nodes from their statuses, the messages from their traces. */
 export function movingScene(
@@ -35,29 +37,43 @@ export function movingScene(
 
 function workingsOf(node: SceneNode, view: ClusterView, activity: Activity): Workings {
   const { status = null, isStale = true } = view.rows.find(({ id }) => id === node.id) ?? {};
-  if (status === null) return { log: [], timer: null, copies: null };
+  if (status === null) return { log: [], timer: null, tally: null };
   const log = logOf(status, view, activity);
   const leftMs = (node.electionTimer ?? 0) * (status.electionTimerMs ?? 0);
   return {
     log,
     timer: node.electionTimer === null ? null : { leftMs, longestMs: 2 * status.electionTimeoutMs },
-    copies: isStale ? null : copiesOf(status, log, view.report.quorum),
+    tally: isStale ? null : tallyOf(status, view, activity),
   };
 }
 
-function copiesOf(
-  leader: NodeStatus,
-  log: readonly SceneEntry[],
-  needed: number,
-): Workings["copies"] {
-  const entry = log.find(({ name, stage }) => name !== null && stage === "stored");
-  if (leader.role !== "leader" || entry === undefined) return null;
-  const storedOn = (id: NodeId): number =>
-    id === leader.nodeId
-      ? leader.durableIndex
-      : (leader.peers.find((peer) => peer.id === id)?.matchIndex ?? 0);
-  const holders = leader.members.filter(({ id, voter }) => voter && storedOn(id) >= entry.index);
-  return { granted: holders.length, needed };
+/** The replies arrive almost together, so a count that has reached its majority stays for a while. */
+function tallyOf(status: NodeStatus, view: ClusterView, activity: Activity): Workings["tally"] {
+  const { nodeId, role, currentTerm, votesGranted, members, peers, durableIndex } = status;
+  const needed = view.report.quorum;
+  if (votesGranted !== null) return { of: "votes", count: votesGranted, needed };
+  if (role !== "leader") return null;
+  const isRecent = (atMs: number): boolean => view.nowMs - atMs < TALLY_MS;
+  const write = latestWrite(activity);
+  if (write?.proposal.term === currentTerm && isRecent(write.committedAtMs ?? Infinity)) {
+    const storedOn = (id: NodeId): number =>
+      id === nodeId ? durableIndex : (peers.find((peer) => peer.id === id)?.matchIndex ?? 0);
+    const holders = members.filter(({ id, voter }) => voter && storedOn(id) >= write.index);
+    return { of: "copies", count: holders.length, needed };
+  }
+  const own = activity.events.filter((one) => one.nodeId === nodeId && one.term === currentTerm);
+  if (!own.some((event) => isTurn(event, "won") && isRecent(event.atMs))) return null;
+  const voters = own
+    .filter(isExchange)
+    .flatMap(({ fact: { kind, peer, message } }) =>
+      kind === "receive" &&
+      message.type === "RequestVoteReply" &&
+      message.voteGranted &&
+      message.term === currentTerm
+        ? [peer]
+        : [],
+    );
+  return { of: "votes", count: new Set([nodeId, ...voters]).size, needed };
 }
 
 function clientMessages({ nowMs }: ClusterView, activity: Activity): SceneMessage[] {
@@ -110,24 +126,26 @@ function namesOf(
 ): Pick<SceneMessage, "label" | "shortLabel" | "isRoutine"> {
   const { message } = send.fact;
   if (message.type === "AppendEntries") {
-    if (message.lastIndex === message.prevLogIndex) {
-      const committed = newlyCommitted(send, message.leaderCommit, activity);
-      return committed === null
-        ? { label: "heartbeat", shortLabel: "♥", isRoutine: true }
-        : { label: `commit ${committed}`, shortLabel: "commit", isRoutine: false };
-    }
     const name = writesIn(message, send.nodeId, view, activity).at(-1);
-    const label = `AppendEntries ${name ?? ""}`.trimEnd();
-    return { label, shortLabel: name ?? "Append", isRoutine: false };
+    if (name !== undefined)
+      return { label: `AppendEntries ${name}`, shortLabel: name, isRoutine: false };
+    const committed = newlyCommitted(send, message.leaderCommit, activity);
+    if (committed !== null)
+      return { label: `commit ${committed}`, shortLabel: "commit", isRoutine: false };
+    return message.lastIndex === message.prevLogIndex
+      ? { label: "heartbeat", isRoutine: true }
+      : { label: "AppendEntries", shortLabel: "Append", isRoutine: true };
   }
   if (message.type === "AppendEntriesReply" && message.success) {
-    const isRoutine = message.matchIndex <= message.prevLogIndex;
+    const { prevLogIndex, matchIndex: lastIndex, term: lastTerm } = message;
+    const stored = { prevLogIndex, prevLogTerm: 0, lastIndex, lastTerm };
+    const isRoutine = writesIn(stored, send.nodeId, view, activity).length === 0;
     return { label: isRoutine ? "ok" : "stored", isRoutine };
   }
   return { label: labelOf(message), isRoutine: false };
 }
 
-/** The write whose commit this heartbeat is the first to announce to its receiver. */
+/** The write whose commit this AppendEntries is the first to announce to its receiver. */
 function newlyCommitted(
   send: TraceEvent<Exchanged>,
   commit: number,

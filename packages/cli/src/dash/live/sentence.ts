@@ -5,11 +5,12 @@
 import type { NodeId } from "@quorate/wire";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { listed } from "../../output/listed.ts";
-import { isExchange, isTurn } from "../../playback/trace-event.ts";
+import { type Exchanged, isExchange, isTurn, type TraceEvent } from "../../playback/trace-event.ts";
+import { liveScene } from "../diagram/live-scene.ts";
 import { writesIn } from "./entries.ts";
 import type { LiveEvent } from "./live-trace.ts";
 import type { Activity } from "./live-traces.ts";
-import { idsOf, latestWrite } from "./writes.ts";
+import { idsOf, latestWrite, type Write } from "./writes.ts";
 
 const READING_MS = 6000;
 
@@ -28,32 +29,40 @@ export function sentenceOf(view: ClusterView, activity: Activity): string {
   const stillLeads = ({ nodeId, term }: LiveEvent): boolean =>
     running.some(({ id, status }) => id === nodeId && (status?.currentTerm ?? 0) <= term);
   const win = events.findLast((event) => isTurn(event, "won") && stillLeads(event));
-  const progress = [
-    ...(win === undefined ? [] : [{ text: election(win.term, events, view), atMs: win.atMs }]),
-    ...writeNews(view, activity, stillLeads),
+  const write = latestWrite(activity);
+  const news = [
+    ...(win === undefined ? [] : [electionNews(win, events, view)]),
+    ...(write !== null && stillLeads(write.proposal) ? [writeNews(write, view)] : []),
     ...(leaders.length === 0 ? [] : repairNews(view, activity)),
   ].filter(isFresh);
-  const campaign = events.findLast((event) => isTurn(event, "candidate"));
-  const isOpen = campaign !== undefined && campaign.atMs > (win?.atMs ?? 0) && isFresh(campaign);
-  const resignation = events.findLast(
-    (event) => event.fact.kind === "turn" && event.before.role === "leader" && isFresh(event),
-  );
-  const setbacks = [
-    ...(resignation?.fact.kind === "turn"
-      ? [{ ...resignation, text: resignation.fact.sentence }]
-      : []),
-  ];
-  const campaigns = isOpen
-    ? [{ text: election(campaign.term, events, view), atMs: campaign.atMs }]
-    : [];
   // A minority campaigns again and again, and must not interrupt the story of the majority.
-  const told = view.report.cuts.length > 0 ? latestOf(progress) : undefined;
+  const { sides } = liveScene(view, null);
+  const isHeard = ({ nodeId }: LiveEvent): boolean =>
+    news.length === 0 ||
+    sides.every(({ nodes, hasQuorum }) => hasQuorum || !nodes.includes(nodeId));
+  const campaign = events.findLast((event) => isTurn(event, "candidate") && isHeard(event));
+  if (campaign !== undefined && campaign.term > (win?.term ?? 0) && isFresh(campaign)) {
+    news.push(electionNews(campaign, events, view));
+  }
   return (
-    told ??
-    latestOf([...progress, ...campaigns]) ??
-    latestOf(setbacks) ??
+    latestOf(news) ??
+    latestOf(events.filter(isFresh).flatMap(resignation)) ??
     routine(view, running, leaders)
   );
+}
+
+function resignation({ nodeId, fact, before, after, atMs }: LiveEvent): News[] {
+  if (before.role !== "leader" || after.role === "leader") return [];
+  if (fact.kind === "turn") return [{ text: fact.sentence, atMs }];
+  if (fact.kind !== "receive" || after.term === before.term) return [];
+  const text = `${nodeId} hears of the higher term ${after.term} from ${fact.peer}, so it steps down and becomes a follower.`;
+  return [{ text, atMs }];
+}
+
+/** The election that `turn` belongs to. What happens after it was won changes nothing. */
+function electionNews(turn: LiveEvent, events: readonly LiveEvent[], view: ClusterView): News {
+  const known = isTurn(turn, "won") ? events.filter(({ atMs }) => atMs <= turn.atMs) : events;
+  return { text: election(turn.term, known, view), atMs: turn.atMs };
 }
 
 function latestOf(news: readonly News[]): string | undefined {
@@ -91,41 +100,43 @@ function election(term: number, events: readonly LiveEvent[], { report }: Cluste
   const clauses = [
     `${start} for votes in term ${term}`,
     ...Array.from(tallies, ([id, its]) => `${they(idsOf(its), "votes", "vote")} for ${id}`),
-    ...Array.from(
-      Map.groupBy(winner === undefined ? refusals : [], ({ fact }) => fact.reason),
-      ([reason, its]) =>
-        they(idsOf(its), "refuses", "each refuse") + (reason === null ? "" : ` because ${reason}`),
-    ),
+    ...(winner === undefined ? refusalClauses(refusals) : []),
   ];
   if (winner !== undefined)
     return `${clauses.join("; ")}; ${winner} has a majority and is the leader.`;
   const isShort =
     replies.length > 0 &&
     [[], ...tallies.values()].every((its) => idsOf(its).length + 1 < report.quorum);
-  if (!isShort) return `${clauses.join("; ")} …`;
-  return `${clauses.join("; ")}: ${candidates.length > 1 ? "a split vote" : "no majority"} so far.`;
+  if (!isShort) return `${clauses.join("; ")}…`;
+  if (refusals.length > 0) return `${clauses.join("; ")}.`;
+  return `${clauses.join("; ")}: ${candidates.length > 1 ? "a split vote, with " : ""}no majority so far.`;
 }
 
-function writeNews(
-  { report }: ClusterView,
-  activity: Activity,
-  stillLeads: (event: LiveEvent) => boolean,
-): News[] {
-  const write = latestWrite(activity);
-  if (write === null || !stillLeads(write.proposal)) return [];
+/** One clause for each reason, without the figures in which the voters differ. */
+function refusalClauses(refusals: readonly TraceEvent<Exchanged>[]): string[] {
+  const byReason = Map.groupBy(refusals, ({ fact }) => fact.reason?.replace(/ \(.*\)$/u, ""));
+  return Array.from(byReason, ([reason, its]) =>
+    reason === undefined
+      ? they(idsOf(its), "refuses", "refuse")
+      : `${they(idsOf(its), "refuses", "refuse, each")} because ${reason}`,
+  );
+}
+
+function writeNews(write: Write, { report }: ClusterView): News {
   const { name, proposal, stored, committedAtMs, applied, lastMs: atMs } = write;
   const leader = proposal.nodeId;
   const followers = applied.filter((id) => id !== leader);
-  const clauses = [`${leader} logs a client's ${name}`];
+  const clauses = [`${leader} appends ${name} to its log`];
   if (stored.length > 0) clauses.push(`${they(stored, "stores", "store")} it`);
   if (committedAtMs === null) {
-    return [
-      { text: `${clauses.join("; ")}; it commits once ${report.quorum} nodes confirm it …`, atMs },
-    ];
+    return {
+      text: `${clauses.join("; ")}; ${leader} waits until it knows of ${report.quorum} copies…`,
+      atMs,
+    };
   }
-  clauses.push(`with a majority it is committed: ${leader} applies it and replies`);
+  clauses.push(`a majority has it, so ${leader} commits it, applies it and answers the client`);
   if (followers.length > 0) clauses.push(`${they(followers, "applies", "apply")} it`);
-  return [{ text: `${clauses.join("; ")}.`, atMs }];
+  return { text: `${clauses.join("; ")}.`, atMs };
 }
 
 /** A follower gets entries that were committed without it, or that replace some of its own. */
@@ -152,7 +163,7 @@ function routine(
   const ids = leaders.map(({ id }) => id);
   const [leader] = ids;
   if (running.length < report.quorum) {
-    return `A majority is ${report.quorum} nodes, and with ${running.length} running nobody can be elected and nothing can be committed.`;
+    return `A majority is ${report.quorum} nodes, and with ${running.length} running, nobody is elected and nothing is committed.`;
   }
   if (ids.length > 1)
     return `${listed(ids)} each act as the leader, but only the one in the latest term can commit.`;

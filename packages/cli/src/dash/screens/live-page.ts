@@ -24,7 +24,7 @@ export function livePage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   const { view, activity = null, caption = null, selected, hasKeys } = model;
   const { columns } = size;
   const top = caption === null ? [] : captionLines(caption, columns, paint);
-  if (activity === null) return top;
+  if (activity === null) return [...top, "", paint.tone("dim", " The nodes are starting…")];
   const isSelecting = hasKeys && caption?.isLast !== false;
   const scene = movingScene(view, activity, isSelecting ? (selected?.id ?? null) : null);
   const bottom = [
@@ -47,8 +47,8 @@ export function livePage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   return [
     ...top,
     ...(diagramLines(scene, { columns, rows }, paint) ?? logs(rows)),
-    ...below,
     ...bottom,
+    ...below,
   ];
 }
 
