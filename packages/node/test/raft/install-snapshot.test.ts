@@ -516,3 +516,17 @@ test("Leader: a removed server gets no snapshot: it needs no state any more", ()
   const output = server.receive("n3", appendReply({ term, ...rejection, round }));
   assert.deepEqual(output.snapshotsToSend, []);
 });
+
+test("Leader: only the replay of a 0.3 trace probes after a snapshot", () => {
+  const states = [true, false].map((hasRevision) => {
+    const server = compactedLeader();
+    lose(server);
+    const image = server.core.image();
+    if (!hasRevision) Reflect.deleteProperty(image.plain, "revision");
+    server.core.load(image);
+    const { currentTerm: term } = server.core.view();
+    server.receive("n3", installReply({ term, lastIncludedIndex: 9 }));
+    return server.core.view().peers.find(({ id }) => id === "n3")?.state;
+  });
+  assert.deepEqual(states, ["replicate", "probe"]);
+});
