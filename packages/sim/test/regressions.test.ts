@@ -13,6 +13,8 @@ const LATER_HABITS: readonly Dispensable[] = [
   "meetings",
   "store",
   "etcdApi",
+  "plainElections",
+  "earlyTimeout",
 ];
 
 /** Seeds that once failed, and what it was. */
@@ -213,7 +215,7 @@ const REGRESSIONS: readonly {
   {
     seed: 619591976,
     overrides: {},
-    has: LATER_HABITS,
+    has: ["busyLoops", "promptReads", "meetings", "store", "etcdApi"],
     isOfSimulator: true,
     // The scenario's own: it gave every transfer the same time, whatever the size of state and pieces.
     was: "a snapshot of a megabyte that is sent in pieces of 40 bytes",

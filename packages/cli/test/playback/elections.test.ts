@@ -161,7 +161,8 @@ test("a win that only the core sees is taken back", () => {
   const leader = real.settle();
   real.drops = ({ type }) => type === "RequestVoteReply";
   real.kill(leader);
-  real.run(40);
+  // Until the candidate's timer expires: its next output refutes the win.
+  real.run(220);
   const vote = JSON.stringify({ type: "RequestVoteReply", term: 2, voteGranted: true });
   const row = JSON.stringify(["receive", leader, "RequestVoteReply", vote]);
   const withVote = (line: string): string =>
