@@ -317,9 +317,13 @@ function withLink(state: ClusterState, link: NodeLink): ClusterState {
  * and no other node is still connected.
  */
 function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus): ClusterState {
-  const old = link.status;
-  if (old?.nodeId !== status.nodeId || old.incarnation === status.incarnation) return state;
   const links = [...state.links.values()];
+  // The new cluster may use other ports and, if it is local, be found first at a node of a new name.
+  const isLocal = state.local.some(({ address }) => address === link.address);
+  const old = [link, ...links.filter(({ verdict }) => verdict === "refused")]
+    .flatMap((one) => one.status ?? [])
+    .find((one) => one.nodeId === status.nodeId || (isLocal && one.clusterId !== status.clusterId));
+  if (old === undefined || old.incarnation === status.incarnation) return state;
   const known = links.flatMap((one) => one.status ?? []);
   const isRunning = (other: NodeLink): boolean =>
     other.status !== null &&

@@ -4,6 +4,9 @@ import { LiveTraces } from "./live/live-traces.ts";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
 import { Dashboard } from "./controller/dashboard.ts";
 import type { ExitReason } from "./controller/dashboard-options.ts";
+import { EntryReader } from "./controller/entry-reader.ts";
+import { abandonedAddresses } from "../dash-state/addresses.ts";
+import { ClusterClient } from "./controls/cluster-client.ts";
 import { DemoLoad } from "./controls/demo-load.ts";
 import type { DashOptions } from "./options.ts";
 import { lookUp, LookupClient } from "./controls/lookups.ts";
@@ -31,10 +34,12 @@ export class DashRuntime {
   readonly #options: DashOptions;
   readonly #hasPast: boolean;
   readonly #episodes: LiveEpisodes;
-  readonly #lookupClient = new LookupClient(() => streamClient(this.#options.endpoints));
+  readonly #lookupClient = new LookupClient(() => streamClient(this.#requests.endpoints));
+  readonly #requests: ClusterClient;
   readonly #traces = new LiveTraces((address) => this.#connected().inspect(address), nowMs);
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
+  /** For the streams and for questions to one node, which work whatever its cluster is. */
   #client: QuorateClient | null = null;
   #streams: ClusterFollower | null = null;
   #load: DemoLoad | null = null;
@@ -45,6 +50,7 @@ export class DashRuntime {
   constructor(options: DashOptions, hasPast: boolean) {
     this.#options = options;
     this.#hasPast = hasPast;
+    this.#requests = new ClusterClient(options.endpoints, () => this.dashboard.cluster);
     this.#episodes = new LiveEpisodes({
       read: (address, after, timeoutMs) =>
         this.#connected().inspect(address, { timeoutMs }).trace(after),
@@ -59,7 +65,8 @@ export class DashRuntime {
       traces: this.#traces,
       expireTimer: (address) => this.#connected().inspect(address).expireTimer(),
       hasKeys: !options.once && options.stdin.isTTY,
-      write: (key, value) => writeKey(this.#connected(), key, value),
+      write: (key, value) => writeKey(this.#requests.get(), key, value),
+      endpoints: () => this.#requests.endpoints,
       nowMs,
       onQuit: (leaving) => this.#quit.resolve(leaving),
     });
@@ -93,12 +100,14 @@ export class DashRuntime {
     dashboard.onChange(() => void this.#lookUp());
     // Without keys, nobody can ask for an election later.
     if (this.#hasPast && !this.#options.once) dashboard.onChange(() => this.#episodes.observe());
-    const load = new DemoLoad(this.#connected());
+    const entries = new EntryReader(dashboard, () => this.#connected(), nowMs);
+    if (this.#hasPast && !this.#options.once) dashboard.onChange(() => entries.observe());
+    const load = new DemoLoad(() => this.#requests.get());
     this.#load = load;
     dashboard.onChange(() => load.setRunning(dashboard.ui.isLoadRunning));
     this.#timers.push(
       setInterval(() => dashboard.dispatch({ kind: "clock" }), CLOCK_INTERVAL_MS),
-      setInterval(() => void dashboard.tasks.refreshLocal(), LOCAL_INTERVAL_MS),
+      setInterval(() => void this.#followAddresses(), LOCAL_INTERVAL_MS),
     );
   }
 
@@ -110,6 +119,7 @@ export class DashRuntime {
     this.#streams?.stop();
     await this.#load?.close();
     await this.#lookupClient.close();
+    await this.#requests.close();
     await this.#client?.close();
     const { commandsEnded } = this.dashboard;
     if (commandsEnded !== null) {
@@ -124,6 +134,19 @@ export class DashRuntime {
     this.dashboard.animate(frameMs, this.#traces.isFollowing);
   }
 
+  /** Follows the local nodes, which a rebuild may have moved, and lets go of removed members. */
+  async #followAddresses(): Promise<void> {
+    const { dashboard } = this;
+    await dashboard.tasks.refreshLocal();
+    for (const { address, id } of dashboard.cluster.local) {
+      if (!dashboard.cluster.links.has(address)) this.#streams?.follow(address, id);
+    }
+    for (const address of abandonedAddresses(dashboard.cluster, this.#options.endpoints)) {
+      this.#streams?.forget(address);
+      dashboard.dispatch({ kind: "forget", address });
+    }
+  }
+
   #connected(): QuorateClient {
     this.#client ??= streamClient(this.#options.endpoints);
     return this.#client;
@@ -133,16 +156,23 @@ export class DashRuntime {
    * Fetches the page's data at once after a key press. Refreshes use at most a tenth of the time.
    */
   async #lookUp(): Promise<void> {
-    const { ui } = this.dashboard;
+    const { ui, cluster } = this.dashboard;
     if (this.#lookup.isInFlight || !["log", "node", "keys", "history"].includes(ui.page)) return;
-    const query = [ui.page, ui.selectedId, ui.anchor, ui.prefix, ui.frozen?.atMs].join();
+    const query = [
+      ui.page,
+      ui.selectedId,
+      ui.selectedKey,
+      ui.anchor,
+      ui.prefix,
+      ui.frozen?.atMs,
+    ].join();
     const beganMs = nowMs();
     if (query === this.#lookup.query && beganMs < this.#lookup.refreshAtMs) return;
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lookup.isInFlight = true;
     // History is read from the newest state, which would spoil the client of a node that lags.
-    const client = ui.page === "history" ? this.#connected() : this.#lookupClient.of(selected);
+    const client = ui.page === "history" ? this.#requests.get() : this.#lookupClient.of(selected);
     const found = await lookUp(client, ui, selected, lookups);
     const pauseMs = found.problem === null ? 10 * (nowMs() - beganMs) : 0;
     this.#lookup = {
@@ -150,7 +180,7 @@ export class DashRuntime {
       query,
       refreshAtMs: nowMs() + Math.max(2 * CLOCK_INTERVAL_MS, pauseMs),
     };
-    this.dashboard.found(found);
+    if (this.dashboard.cluster.generation === cluster.generation) this.dashboard.found(found);
   }
 }
 

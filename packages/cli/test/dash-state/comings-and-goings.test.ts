@@ -70,6 +70,16 @@ test("a rebuilt cluster keeps nothing of the old lineage, and is announced once"
   assert.ok([...reigns, ...stints, ...termStarts].every(({ term }) => (term ?? 0) <= 1));
 });
 
+test("a local cluster that is rebuilt larger is recognized at whichever node replies first", () => {
+  const cluster = stopped();
+  const address = addressOf("n4");
+  cluster.input({ kind: "local", nodes: [{ id: "n4", address, state: "running", pid: 4 }] });
+  cluster.input({ kind: "watch", address, nodeId: "n4" });
+  cluster.report(["n4", ...THREE], { ...EMPTY, clusterId: "c2" });
+  assert.equal(cluster.state.generation, 1);
+  assert.match(cluster.feed().join(), /was rebuilt/u);
+});
+
 test("one node with a new data directory is not a rebuilt cluster", () => {
   for (const order of [THREE, THREE.toReversed()]) {
     const cluster = stopped();

@@ -370,6 +370,21 @@ describe("dash: without a terminal", () => {
     assert.doesNotMatch(terminal.text(), /q quit/u);
   });
 
+  for (const [env, sign] of [
+    [{ LC_ALL: "C", LANG: "en_US.UTF-8" }, "x"],
+    [{ LC_CTYPE: "zh_CN.GBK" }, "x"],
+    [{ LC_ALL: "", LANG: "zh_CN.utf8" }, "✗"],
+  ] as const) {
+    it(`the locale ${JSON.stringify(env)} gets ${sign}`, async (t) => {
+      const { terminal, ended } = await start(t, {
+        options: { once: true, env },
+        prepare: (nodes) => nodes[2]?.close(),
+      });
+      assert.equal(await ended, 0);
+      await terminal.shows(new RegExp(`n3 +${sign} down`, "u"));
+    });
+  }
+
   it("--once shows what happened before, in its order", async (t) => {
     // oxlint-disable-next-line no-restricted-properties -- The dashboard hides old events.
     const startedMs = Date.now() - 60_000;

@@ -80,6 +80,11 @@ test("history and undo, as commands", async (context) => {
       /History of b.*\n.*USER.*\n.*put +new.*\n.*put +old/u,
     );
     assert.match(await show("escape"), /▸ b /u);
+    for (const count of [100, 1100]) {
+      await Promise.all(Array.from({ length: count }, (_, at) => client.put(`a/${at}`, "")));
+      assert.match(await show(), /▸ b /u);
+    }
+    await run("del", "a/", "--prefix");
   });
 
   await context.test("del: a terminal is told how to undo it, and a pipe is not", async () => {

@@ -168,7 +168,8 @@ async function liveOptions(context: CommandContext, base: DashOptions): Promise<
     endpoints: cluster?.nodes().map((node) => node.address) ?? target.endpoints,
     clusterName: cluster === null ? target.endpoints.join(",") : cluster.name,
     localActions: cluster === null ? null : localActionsOf(cluster, base.hint),
-    runCommand: (words) => runForKey(context, target, words),
+    runCommand: (words, endpoints = target.endpoints) =>
+      runForKey(context, { ...target, endpoints }, words),
     ...(showsGreeting
       ? { greeting: "New here? T shows a failover, a split brain and a repair" }
       : {}),

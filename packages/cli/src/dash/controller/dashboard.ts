@@ -20,8 +20,9 @@ import {
   specialKeyName,
   type ViewAction,
 } from "../controls/keymap.ts";
-import { type Lookups, NO_LOOKUPS } from "../controls/lookups.ts";
+import { type Lookups, NO_LOOKUPS, rowOfKey } from "../controls/lookups.ts";
 import type { MouseTarget } from "../controls/mouse.ts";
+import { afterRebuild, withSelectedNode } from "./follow-cluster.ts";
 import { navigate } from "./navigation.ts";
 import type { ScreenModel } from "../screens/model.ts";
 import { selectView } from "../../dash-state/select.ts";
@@ -87,13 +88,21 @@ export class Dashboard {
     const atMs = this.#options.nowMs();
     const { generation } = this.#cluster;
     this.#cluster = reduce(this.#cluster, input, atMs);
-    if (this.#cluster.generation !== generation) this.player.forget();
+    if (this.#cluster.generation !== generation) {
+      this.#ui = afterRebuild(this.#ui);
+      this.#lookups = NO_LOOKUPS;
+      this.player.forget();
+    }
+    this.#ui = withSelectedNode(this.#ui, this.#cluster);
     this.#past.offer({ atMs, cluster: this.#cluster });
     this.#changed();
   }
 
   found(lookups: Lookups): void {
     this.#lookups = lookups;
+    const keys = this.#ui.page === "keys" ? (lookups.keys ?? []) : [];
+    const marked = keys[rowOfKey(keys, this.#ui.selectedKey)];
+    if (marked !== undefined) this.#ui = { ...this.#ui, selectedKey: marked.bytes };
     this.#changed();
   }
 

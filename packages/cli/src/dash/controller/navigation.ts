@@ -4,7 +4,7 @@ import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { graphemesOf } from "../text/format.ts";
 import type { Past, Moment } from "../../dash-state/moments.ts";
 import type { ViewAction } from "../controls/keymap.ts";
-import type { Lookups } from "../controls/lookups.ts";
+import { rowOfChange, rowOfKey } from "../controls/lookups.ts";
 import { HELP_ROWS } from "../screens/help.ts";
 import { whyNoContents } from "../screens/log-page.ts";
 import type { ScreenModel } from "../screens/model.ts";
@@ -49,7 +49,7 @@ export function navigate(action: ViewAction, press: Press): Change {
     case "inspect":
       return ui.page === "keys" ? openHistory(model) : inspect(ui);
     case "back":
-      if (ui.page === "history") return { page: "keys", anchor: ui.opened?.row ?? null };
+      if (ui.page === "history") return { page: "keys", anchor: null };
       return { page: "nodes", anchor: null, filter: "", message: null };
     case "help":
       return { mode: "help", anchor: null };
@@ -58,7 +58,9 @@ export function navigate(action: ViewAction, press: Press): Change {
         ? { mode: "filter", draft: ui.prefix }
         : { mode: "filter", page: "events", anchor: null, draft: ui.filter };
     case "applyFilter":
-      return { mode: "browse", anchor: null, [ui.page === "keys" ? "prefix" : "filter"]: ui.draft };
+      return ui.page === "keys"
+        ? { mode: "browse", prefix: ui.draft, selectedKey: null }
+        : { mode: "browse", filter: ui.draft, anchor: null };
     case "erase":
       return { draft: graphemesOf(ui.draft).slice(0, -1).join("") };
     case "side":
@@ -90,9 +92,8 @@ export function navigate(action: ViewAction, press: Press): Change {
 function openHistory(model: ScreenModel): Change {
   const { ui, lookups } = model;
   const keys = whyNoContents(model) === null ? (lookups.keys ?? []) : [];
-  const row = Math.min(ui.anchor ?? 0, keys.length - 1);
-  const key = keys[row]?.bytes;
-  return key === undefined ? {} : { page: "history", opened: { key, row }, anchor: null };
+  const selectedKey = keys[rowOfKey(keys, ui.selectedKey)]?.bytes;
+  return selectedKey === undefined ? {} : { page: "history", selectedKey, anchor: null };
 }
 
 /** On the sequence page, plays the episode from the marked step. */
@@ -141,11 +142,8 @@ function changeSide({ ui, selected }: ScreenModel, steps: number): Change {
 
 /** Scrolls the page's list. At the end of the log or the events, it resumes following new ones. */
 function move(model: ScreenModel, steps: number): Change {
-  const { ui, lookups } = model;
-  const amongLines = (count: number): Change => ({
-    anchor: within((ui.anchor ?? 0) + steps, 0, count - 1),
-  });
-  if (ui.mode === "help") return amongLines(HELP_ROWS);
+  const { ui } = model;
+  if (ui.mode === "help") return { anchor: within((ui.anchor ?? 0) + steps, 0, HELP_ROWS - 1) };
   if (ui.mode === "partition") return select(model, steps);
   switch (ui.page) {
     case "nodes":
@@ -153,8 +151,9 @@ function move(model: ScreenModel, steps: number): Change {
         ? select(model, steps)
         : moveInStory(ui, model.narration.passages.length, steps);
     case "keys":
+      return moveInKeys(model, steps);
     case "history":
-      return amongLines(rowsOf(lookups));
+      return moveInHistory(model, steps);
     case "sequence":
       return ui.playback === null ? {} : { playback: stepBy(ui.playback, steps) };
     case "events":
@@ -170,8 +169,16 @@ function move(model: ScreenModel, steps: number): Change {
   }
 }
 
-function rowsOf({ keys, history }: Lookups): number {
-  return (keys ?? history?.changes ?? []).length;
+function moveInKeys({ ui, lookups }: ScreenModel, steps: number): Change {
+  const keys = lookups.keys ?? [];
+  const key = keys[within(rowOfKey(keys, ui.selectedKey) + steps, 0, keys.length - 1)];
+  return key === undefined ? {} : { selectedKey: key.bytes };
+}
+
+function moveInHistory({ ui, lookups }: ScreenModel, steps: number): Change {
+  const changes = lookups.history?.changes ?? [];
+  const row = within(rowOfChange(changes, ui.anchor) + steps, 0, changes.length - 1);
+  return { anchor: row === 0 ? null : (changes[row]?.revision ?? null) };
 }
 
 function moveInStory({ anchor }: UiState, passages: number, steps: number): Change {

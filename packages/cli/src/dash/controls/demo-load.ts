@@ -73,17 +73,17 @@ function ignoreFailure(error: unknown): undefined {
 
 /** A few small writes and reads per second, so that an idle cluster has something to show. */
 export class DemoLoad {
-  readonly #client: QuorateClient;
+  readonly #client: () => QuorateClient;
   #run: Run | null = null;
   #stopping: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(client: QuorateClient) {
+  constructor(client: () => QuorateClient) {
     this.#client = client;
   }
 
   setRunning(isWanted: boolean): void {
-    if (isWanted && !this.#isClosed) this.#run ??= new Run(this.#client);
+    if (isWanted && !this.#isClosed) this.#run ??= new Run(this.#client());
     else if (this.#run !== null) {
       this.#stopping = Promise.all([this.#stopping, this.#run.stop()]).then(() => undefined);
       this.#run = null;

@@ -53,6 +53,18 @@ const SHOWN_MAX_BYTES = 200;
 /** Limit on the values that one lookup fetches. The next lookup fetches the rest. */
 const FETCHED_MAX_BYTES = 1024 * 1024;
 
+/** The row of `key` or, if it is gone, of the key after it. */
+export function rowOfKey(keys: readonly Pick<ShownKey, "bytes">[], key: Uint8Array | null): number {
+  const row = keys.findIndex(({ bytes }) => key === null || Buffer.compare(bytes, key) >= 0);
+  return row < 0 ? keys.length - 1 : row;
+}
+
+/** The row of the change at `revision` or, if it is gone, the last row. */
+export function rowOfChange(changes: readonly ShownChange[], revision: number | null): number {
+  const row = changes.findIndex((change) => change.revision <= (revision ?? Infinity));
+  return row < 0 ? changes.length - 1 : row;
+}
+
 /**
  * A client never reads an older revision than it has seen, so one that has talked to other nodes
  * could not show the keys of a node that lags. Each selected process gets a new one.
@@ -91,8 +103,8 @@ export async function lookUp(
 ): Promise<Lookups> {
   const found = { ...NO_LOOKUPS, nodeId: id };
   try {
-    if (ui.page === "history" && ui.opened !== null) {
-      return { ...found, history: await lookUpHistory(client, ui.opened.key, ui.anchor) };
+    if (ui.page === "history" && ui.selectedKey !== null) {
+      return { ...found, history: await lookUpHistory(client, ui.selectedKey, ui.anchor) };
     }
     return ui.page === "keys"
       ? { ...found, keys: await lookUpKeys(client, ui, address, before.keys ?? []) }
@@ -106,34 +118,58 @@ export async function lookUp(
   }
 }
 
+/** The first `limit` keys, and the selected one if it comes after them. */
+async function listKeys(
+  client: QuorateClient,
+  { prefix, selectedKey }: UiState,
+  endpoint: string,
+  limit: number,
+): Promise<Omit<ShownKey, "key" | "value">[]> {
+  const reading = { consistency: "stale", endpoint } as const;
+  const range = prefix === "" ? ALL_KEYS : { prefix };
+  const records = [];
+  for await (const record of client.range(range, { ...reading, limit, keysOnly: true })) {
+    records.push(record);
+  }
+  const last = records[limit - 1];
+  const isInRange = selectedKey !== null && Buffer.from(selectedKey).indexOf(prefix) === 0;
+  if (isInRange && last !== undefined && Buffer.compare(last.key, selectedKey) < 0) {
+    const { found } = await client.get(selectedKey, reading);
+    if (found !== null) records.push({ ...found, key: selectedKey });
+  }
+  return records.map(({ key, modRevision, version }) => ({
+    bytes: Uint8Array.from(key),
+    modRevision,
+    version,
+  }));
+}
+
 async function lookUpKeys(
   client: QuorateClient,
-  { prefix, anchor }: UiState,
+  ui: UiState,
   endpoint: string,
   before: readonly ShownKey[],
 ): Promise<ShownKey[]> {
-  const reading = { consistency: "stale", endpoint } as const;
-  // The selected key may be in the first row or in the last.
-  const first = (anchor ?? 0) - ROWS;
-  const limit = Math.min(KEYS_MAX, (anchor ?? 0) + ROWS);
+  const limit = Math.min(KEYS_MAX, rowOfKey(before, ui.selectedKey) + 1 + ROWS);
+  let listed = await listKeys(client, ui, endpoint, limit);
+  if (listed.length > limit && limit < KEYS_MAX)
+    listed = await listKeys(client, ui, endpoint, KEYS_MAX);
+  const row = rowOfKey(listed, ui.selectedKey);
   const keys: ShownKey[] = [];
   let fetchedBytes = 0;
-  for await (const record of client.range(prefix === "" ? ALL_KEYS : { prefix }, {
-    ...reading,
-    limit,
-    keysOnly: true,
-  })) {
-    const { modRevision, version } = record;
-    const key = shown(record.key);
-    let value =
-      before.find((old) => old.key === key && old.modRevision === modRevision)?.value ?? null;
-    if (value === null && keys.length >= first && fetchedBytes < FETCHED_MAX_BYTES) {
-      const { found } = await client.get(record.key, reading);
+  for (const record of listed.slice(0, row + ROWS)) {
+    const { bytes, modRevision } = record;
+    const isSame = (old: ShownKey): boolean =>
+      old.modRevision === modRevision && Buffer.compare(old.bytes, bytes) === 0;
+    let value = before.find(isSame)?.value ?? null;
+    // The selected key may be in the first row or in the last.
+    if (value === null && keys.length >= row - ROWS && fetchedBytes < FETCHED_MAX_BYTES) {
+      const { found } = await client.get(bytes, { consistency: "stale", endpoint });
       if (found === null) continue;
       fetchedBytes += found.value.length;
       value = shown(found.value);
     }
-    keys.push({ key, bytes: Uint8Array.from(record.key), modRevision, version, value });
+    keys.push({ ...record, key: shown(bytes), value });
   }
   return keys;
 }
@@ -144,12 +180,13 @@ async function lookUpHistory(
   anchor: number | null,
 ): Promise<ShownHistory> {
   const stream = client.history(key, {
-    limit: Math.min(KEYS_MAX, (anchor ?? 0) + ROWS),
+    limit: anchor === null ? ROWS : KEYS_MAX,
     timeoutMs: paced(HISTORY_TIMEOUT_MS),
   });
   const changes: ShownChange[] = [];
   for await (const { revision, time, user, type, value } of stream) {
     changes.push({ revision, time, user, type, value: shown(value) });
+    if ((changes.at(-ROWS)?.revision ?? Infinity) <= (anchor ?? 0)) break;
   }
   return { key, changes, compactRevision: stream.compactRevision };
 }

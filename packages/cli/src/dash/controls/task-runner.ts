@@ -15,7 +15,12 @@ export interface TaskOptions {
    * Runs `quorate` with these arguments and describes the result. Never rejects. If absent, keys
    * run no commands.
    */
-  readonly runCommand?: (words: readonly string[]) => Promise<StatusMessage>;
+  readonly runCommand?: (
+    words: readonly string[],
+    endpoints?: readonly string[],
+  ) => Promise<StatusMessage>;
+  /** Where the cluster replies now. */
+  readonly endpoints?: () => readonly string[];
 }
 
 /** Runs the commands, signals and writes that the user has confirmed, and shows their results. */
@@ -111,7 +116,7 @@ export class TaskRunner {
     const command = `quorate ${words.filter((word) => word !== "--").join(" ")}`;
     this.#addToFeed(`ran ${command}`);
     this.#showStatus({ severity: "info", text: `${command} …` });
-    this.#showStatus(await runCommand(words));
+    this.#showStatus(await runCommand(words, this.#options.endpoints?.()));
   }
 
   #addToFeed(text: string): void {

@@ -31,18 +31,19 @@ export type Page = (typeof TABS)[number] | "node" | "compare" | "history";
 export interface UiState {
   readonly mode: Mode;
   readonly page: Page;
-  /** Null: the first row. */
+  /** Null until the members are known. */
   readonly selectedId: NodeId | null;
   /**
-   * Scroll position: an entry index, an event number or a line. Null if the page is not scrolled.
+   * Scroll position: an entry index, an event number, a revision or a line.
+   * Null if the page is not scrolled.
    */
   readonly anchor: number | null;
   /** Words that events must contain, or must not contain if they start with `!`. */
   readonly filter: string;
   /** Prefix filter of the keys page. */
   readonly prefix: string;
-  /** The key of the history page, and its row on the keys page. */
-  readonly opened: { readonly key: Uint8Array; readonly row: number } | null;
+  /** The key that is marked on the keys page, and whose changes the history page lists. */
+  readonly selectedKey: Uint8Array | null;
   /** The moment shown while the screen is frozen. */
   readonly frozen: Moment | null;
   /** Whether a recording is playing. */
@@ -78,7 +79,7 @@ export const INITIAL_UI: UiState = {
   anchor: null,
   filter: "",
   prefix: "",
-  opened: null,
+  selectedKey: null,
   frozen: null,
   isPlaying: false,
   mark: null,

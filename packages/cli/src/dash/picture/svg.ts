@@ -102,7 +102,7 @@ const CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]*)m`, "u");
 
 /** Symbols often come from a fallback font of another width, so each starts a new piece. */
 const SYMBOL = String.raw`[\u2010-\u2BFF](?:\u200D\S|[\p{M}\p{Emoji_Modifier}])*`;
-const WORD = String.raw`(?:\u200D\S|[^\s\u2010-\u2BFF])+`;
+const WORD = String.raw`(?:\u200D\S|\p{M}|[^\s\u2010-\u2BFF])+`;
 const PIECE = new RegExp(`${SHAPED}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, "gu");
 
 /** Splits lines painted in 256 colours into pieces. */

@@ -1,7 +1,7 @@
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { formatTime } from "../../input/typed-time.ts";
 import { printable } from "../text/format.ts";
-import { KEYS_MAX, shown as shownText } from "../controls/lookups.ts";
+import { KEYS_MAX, rowOfChange, rowOfKey, shown as shownText } from "../controls/lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { grid, note, panel } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
@@ -45,7 +45,7 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   const why = whyNoContents(model) ?? (keys.length === 0 ? none : null);
   return panel(heading, size, paint, ({ columns, rows }) => {
     if (why !== null) return [note(why, columns)];
-    const row = Math.min(ui.anchor ?? 0, keys.length - 1);
+    const row = rowOfKey(keys, ui.selectedKey);
     // The headings and the note take a row each.
     const first = Math.max(0, row - Math.max(0, rows - 3));
     const lines = keys
@@ -64,13 +64,13 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
 /** The changes of one key, as `quorate history` lists them. */
 export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { ui, lookups } = model;
-  const title = `History of ${printable(shownText(ui.opened?.key ?? new Uint8Array()))}`;
+  const title = `History of ${printable(shownText(ui.selectedKey ?? new Uint8Array()))}`;
   const why = whyNoContents(model);
   return panel({ title, caption: "↑↓ scroll, Esc keys" }, size, paint, ({ columns, rows }) => {
     if (why !== null) return [note(why, columns)];
     const { changes = [], compactRevision = 0 } = lookups.history ?? {};
     const lines = changes
-      .slice(ui.anchor ?? 0)
+      .slice(rowOfChange(changes, ui.anchor))
       .slice(0, rows)
       .map(({ revision, time, user, type, value }) => [
         revision,

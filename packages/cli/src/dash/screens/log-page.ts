@@ -48,7 +48,7 @@ export function whyNoContents({ lookups, selected, permissions, ui }: ScreenMode
   }
   if (lookups.nodeId !== selected?.id) return LOADING;
   if (ui.page === "history") {
-    return lookups.problem ?? (lookups.history?.key === ui.opened?.key ? null : LOADING);
+    return lookups.problem ?? (lookups.history?.key === ui.selectedKey ? null : LOADING);
   }
   const contents = ui.page === "keys" ? lookups.keys : lookups.entries;
   return lookups.problem ?? (contents === null ? LOADING : null);

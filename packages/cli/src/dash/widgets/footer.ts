@@ -1,3 +1,4 @@
+import { isSlow } from "@quorate/wire";
 import { changesRefused, faultRefused, isFaultAction } from "../controls/actions.ts";
 import { fit, printable, tail, truncate, widthOf } from "../text/format.ts";
 import { type Binding, KEYMAP, keyLabel } from "../controls/keymap.ts";
@@ -31,9 +32,11 @@ interface FooterItem {
 
 function footerItems(facts: Situation): FooterItem[] {
   let label = "";
+  const hasSlowNode = facts.view.rows.some(({ status }) => status !== null && isSlow(status));
   // While frozen, nothing can be changed, and the rewind keys need the width.
   return KEYMAP[facts.ui.mode]
     .filter(({ changes }) => !changes || facts.ui.frozen === null)
+    .filter(({ action }) => action !== "timeOut" || hasSlowNode)
     .flatMap((binding) => {
       label += keyLabel(binding.keys[0] ?? "");
       if (binding.footer === null || binding.footer === "") {

@@ -1,6 +1,6 @@
 import type { KeyRange, LeaseId } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
-import { textOfBytes, visibleText } from "@quorate/wire/text";
+import { visibleStart } from "@quorate/wire/text";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
@@ -151,6 +151,5 @@ function rangeText(range: KeyRange): string {
 
 /** A key as a message shows it: quoted, escaped and shortened. */
 export function quotedKey(key: Uint8Array): string {
-  const text = visibleText(textOfBytes(key.subarray(0, SHOWN_MAX_BYTES)));
-  return `"${text}${key.length > SHOWN_MAX_BYTES ? "…" : ""}"`;
+  return `"${visibleStart(key, SHOWN_MAX_BYTES)}"`;
 }

@@ -1,0 +1,28 @@
+/* Where the cluster is now, which may be far from where the dashboard first found it. Pure. */
+import { leaderStatus, statusOf, viaOf } from "../cluster/health/node-health.ts";
+import type { ClusterState } from "./cluster-state.ts";
+
+/** The addresses at which members reply directly. */
+export function workingEndpoints({ report }: ClusterState): string[] {
+  return report.nodes
+    .filter((node) => statusOf(node)?.retired === false && viaOf(node) === null)
+    .filter((node) => report.members.some(({ id }) => id === node.id))
+    .map(({ address }) => address);
+}
+
+/**
+ * Followed addresses that neither reply nor belong to a member or a local node any more. Another
+ * cluster may take them. An endpoint that the user gave stays, because it may be a load balancer.
+ */
+export function abandonedAddresses(state: ClusterState, given: readonly string[]): string[] {
+  const { links, local, report } = state;
+  if (leaderStatus(report) === null) return [];
+  const all = [...links.values()];
+  const live = all.filter(({ verdict }) => verdict === "live");
+  const known = [...live, ...local, ...live.flatMap(({ status }) => status?.members ?? [])];
+  const kept = new Set([
+    ...known.map(({ address }) => address),
+    ...(local.length > 0 ? [] : given),
+  ]);
+  return [...links.keys()].filter((address) => !kept.has(address));
+}

@@ -1,0 +1,54 @@
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
+import { leaderStatus } from "../../cluster/health/node-health.ts";
+import { unknownEntries } from "../../dash-state/recent-entries.ts";
+import { logWindow } from "../widgets/log-strip.ts";
+import type { Dashboard } from "./dashboard.ts";
+
+const PAUSE_MS = 200;
+const RETRY_MS = 2000;
+
+/** Reads what the leader's new entries contain. While its log does not grow, nothing is sent. */
+export class EntryReader {
+  readonly #dashboard: Dashboard;
+  readonly #client: () => QuorateClient;
+  readonly #nowMs: () => number;
+  #nextReadMs = 0;
+
+  constructor(dashboard: Dashboard, client: () => QuorateClient, nowMs: () => number) {
+    this.#dashboard = dashboard;
+    this.#client = client;
+    this.#nowMs = nowMs;
+  }
+
+  /** Call it after every change. */
+  observe(): void {
+    const { report, entries } = this.#dashboard.cluster;
+    const status = leaderStatus(report);
+    // Reading a protected log needs a permission and is audited, so the user must ask for it.
+    if (report.leader === null || status === null || status.security?.isAuthEnabled === true)
+      return;
+    const count = unknownEntries(entries, status);
+    if (count === 0 || this.#nowMs() < this.#nextReadMs) return;
+    // Under a heavy load, single entries are not drawn.
+    if (logWindow(this.#dashboard.model().view.scale, 1).step > 1) this.#pause(RETRY_MS);
+    else void this.#read(report.leader.address, count, status.lastLogIndex);
+  }
+
+  async #read(address: string, count: number, lastIndex: number): Promise<void> {
+    const { generation } = this.#dashboard.cluster;
+    this.#pause(Infinity);
+    try {
+      const entries = await this.#client().inspect(address).log(count, lastIndex);
+      this.#pause(PAUSE_MS);
+      if (this.#dashboard.cluster.generation !== generation) return;
+      this.#dashboard.dispatch({ kind: "entries", entries });
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      this.#pause(RETRY_MS);
+    }
+  }
+
+  #pause(forMs: number): void {
+    this.#nextReadMs = this.#nowMs() + forMs;
+  }
+}

@@ -1,0 +1,34 @@
+/* Keeps the UI state from pointing at something that is gone. Pure. */
+import type { ClusterState } from "../../dash-state/cluster-state.ts";
+import type { UiState } from "../controls/ui-state.ts";
+
+/** Names, indexes and revisions mean something else in a rebuilt cluster. */
+export function afterRebuild(ui: UiState): UiState {
+  return {
+    ...withoutQuestion(ui, "the cluster was rebuilt"),
+    page: ui.page === "history" ? "keys" : ui.page === "compare" ? "nodes" : ui.page,
+    anchor: null,
+    selectedKey: null,
+    mark: null,
+    sides: new Map(),
+    isLoadRunning: false,
+  };
+}
+
+/** Selects the first node by its name: once all are known, and again if the selected one is gone. */
+export function withSelectedNode(ui: UiState, { report }: ClusterState): UiState {
+  const { nodes, members } = report;
+  const hasRow = (wanted: string | null): boolean => nodes.some(({ id }) => id === wanted);
+  if (hasRow(ui.selectedId) || ui.frozen !== null) return ui;
+  if (members.length === 0 || !members.every(({ id }) => hasRow(id))) return ui;
+  const selectedId = nodes[0]?.id ?? null;
+  if (ui.selectedId === null) return { ...ui, selectedId };
+  const page = ui.page === "node" ? "nodes" : ui.page;
+  return { ...withoutQuestion(ui, `${ui.selectedId} has left the cluster`), selectedId, page };
+}
+
+function withoutQuestion(ui: UiState, why: string): UiState {
+  if (ui.mode !== "confirm") return ui;
+  const message = { severity: "warning", text: `cancelled: ${why}` } as const;
+  return { ...ui, mode: "browse", asked: null, message };
+}

@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { abandonedAddresses } from "../../src/dash-state/addresses.ts";
+import { NO_LOOKUPS } from "../../src/dash/controls/lookups.ts";
+import { driven } from "./driven.ts";
+import { addressOf, statusOf } from "./synthetic.ts";
+
+function keysOf(names: readonly string[]) {
+  const keys = [...new Set(names)]
+    .toSorted()
+    .map((key) => ({ key, bytes: Buffer.from(key), modRevision: 1, version: 1, value: "" }));
+  return { ...NO_LOOKUPS, nodeId: "n1", keys };
+}
+
+test("the marked key stays marked while others come and go", () => {
+  const names = fc.subarray("abcdefgh".split(""), { minLength: 1 });
+  const property = fc.property(names, names, fc.nat(3), (before, after, moves) => {
+    const { dashboard, press, screen } = driven();
+    const marked = () => /▸ (\w) /u.exec(screen())?.[1] ?? assert.fail();
+    press("5");
+    dashboard.found(keysOf(before));
+    press(...Array<string>(moves).fill("down"));
+    const key = marked();
+    dashboard.found(keysOf([...after, key]));
+    assert.equal(marked(), key);
+    press("enter");
+    assert.ok(screen().includes(`History of ${key}`));
+    press("escape");
+    dashboard.found(keysOf(after));
+    assert.equal(marked(), after.find((one) => one >= key) ?? after.at(-1));
+  });
+  fc.assert(property, { seed: 64, numRuns: 30 });
+});
+
+test("a scrolled history stays at its revision", () => {
+  const { dashboard, press, screen } = driven();
+  press("5");
+  dashboard.found(keysOf(["a"]));
+  const key = press("enter").ui.selectedKey ?? assert.fail();
+  const list = (...revisions: number[]): void => {
+    const changes = revisions.map(
+      (revision) => ({ revision, time: null, user: null, type: "put", value: "" }) as const,
+    );
+    dashboard.found({ ...keysOf([]), history: { key, changes, compactRevision: 0 } });
+  };
+  list(30, 20, 10);
+  press("down");
+  list(50, 40, 30, 20, 10);
+  assert.match(screen(), /REVISION.*\n│ +20 /u);
+});
+
+test("a new node in the first row does not take the selection", () => {
+  const { cluster, press } = driven();
+  cluster.input({ kind: "watch", address: addressOf("n0"), nodeId: "n0" });
+  const ids = ["n0", ...cluster.ids];
+  cluster.report(ids, { members: statusOf("n0", ids).members });
+  assert.deepEqual([press().view.rows[0]?.id, press().selected?.id], ["n0", "n1"]);
+});
+
+test("a removed node loses its selection, its question and its address", () => {
+  const { cluster, press } = driven();
+  const rest = cluster.ids.slice(1);
+  assert.equal(press("enter", "d").ui.mode, "confirm");
+  cluster.refuse("n1");
+  assert.deepEqual(abandonedAddresses(cluster.state, []), []);
+  cluster.report(rest, { members: statusOf("n2", rest).members, lastLogIndex: 1050 });
+  const { selectedId, page, asked } = press().ui;
+  assert.deepEqual([selectedId, page, asked], ["n2", "nodes", null]);
+  assert.deepEqual(abandonedAddresses(cluster.state, []), [addressOf("n1")]);
+  assert.deepEqual(abandonedAddresses(cluster.state, [addressOf("n1")]), []);
+});
+
+test("nothing that was selected, marked or asked survives a rebuild", () => {
+  const { cluster, dashboard, press } = driven();
+  press("m", "5");
+  dashboard.found(keysOf(["a"]));
+  press("enter", "d");
+  for (const id of cluster.ids) cluster.refuse(id);
+  cluster.report(cluster.ids, { incarnation: "new", bootId: "new" });
+  const { ui, lookups } = press();
+  assert.deepEqual(
+    [ui.page, ui.selectedKey, ui.mark, ui.asked, lookups.keys],
+    ["keys", null, null, null, null],
+  );
+});
