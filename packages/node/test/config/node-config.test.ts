@@ -270,3 +270,8 @@ test("NodeConfig: a setting in another spelling is refused with its own", () => 
   const { message } = faultsOf(() => parseNodeConfig({ ...VALID, heartbeatInterval: 50 }));
   assert.equal(message, "heartbeatInterval: is not a known setting; write heartbeat-ms");
 });
+
+test("NodeConfig: slow lengthens only the intervals that are not set", () => {
+  const config = parseNodeConfig({ ...VALID, slow: true }, { "election-timeout-ms": 9000 });
+  assert.deepEqual([config.heartbeatIntervalMs, config.electionTimeoutMs], [2000, 9000]);
+});

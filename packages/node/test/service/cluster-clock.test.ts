@@ -11,14 +11,11 @@ class Member {
   readonly time = new SimClock();
   readonly store = { clusterTimeMs: 50_000, leaseCount: 1 };
   newestMs = 50_000;
-  readonly clock = new ClusterClock(
-    () => this.time.nowMs(),
-    this.store,
-    () => this.newestMs,
-  );
+  readonly clock: ClusterClock;
   #view = viewOf({ role: "follower", leaderId: "n2", commitIndex: 0, lastLogIndex: 0 });
 
-  constructor({ isRestarted = false } = {}) {
+  constructor({ isRestarted = false, messageDelayMs = 0 } = {}) {
+this.clock = new ClusterClock(() => this.time.nowMs(), this.store, () => this.newestMs, messageDelayMs);
     if (isRestarted) this.#view = { ...this.#view, lastLogIndex: 5 };
     this.step({ commitIndex: 10, lastLogIndex: 10, lastLogTerm: 1, currentTerm: 1 });
     this.heartbeat();
@@ -162,4 +159,15 @@ test("ClusterClock: once the allowance is used up, each stall of a leader counts
     return member.clock.stamp(2);
   });
   assert.deepEqual(stamps, [46_000, 46_000, 46_000, 46_750, 47_500]);
+});
+
+test("ClusterClock: on a slow cluster, the round trip of a commit is no outage", () => {
+  const member = new Member({ messageDelayMs: 500 });
+  const beganMs = member.lead();
+  for (let index = 12; index < 22; index++) {
+    member.step({ lastLogIndex: index });
+    member.time.pass(1100);
+    member.step({ commitIndex: index });
+  }
+  assert.equal(member.clock.stamp(2), beganMs + 11_000);
 });

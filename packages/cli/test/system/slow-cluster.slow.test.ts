@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { QuorateClient } from "@quorate/client/lib";
+import { isSlow, SLOW } from "@quorate/wire";
+import { LocalQuorate } from "./local-quorate.ts";
+
+test("up --slow: messages travel, and a killed leader is noticed by its silence alone", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const tookMs = async (...args: string[]): Promise<number> => {
+    const beganMs = performance.now();
+    await quorate.succeed(...args);
+    return performance.now() - beganMs;
+  };
+  await quorate.up("--slow");
+  await quorate.succeed("heal");
+  assert.ok((await tookMs("put", "x", "1")) >= 2 * SLOW.messageDelayMs);
+  assert.equal((await quorate.status()).health, "healthy");
+
+  const endpoints = [0, 1, 2].map((at) => `127.0.0.1:${quorate.basePort + at}`).join();
+  const outageMs = (await tookMs("kill", "leader")) + (await tookMs("put", "y", "2", "--endpoints", endpoints));
+  assert.ok(outageMs >= SLOW.electionTimeoutMs, `${outageMs} ms`);
+  assert.equal(await quorate.succeed("get", "x"), "1\n");
+});
+
+test("up --slow: the cluster keeps the setting until --no-slow", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const address = `127.0.0.1:${quorate.basePort}`;
+  const isSlowAfterUp = async (...flags: string[]): Promise<boolean> => {
+    await quorate.up("-n", "1", "--no-wait", ...flags);
+    await quorate.succeed("status", "--wait", "leader");
+    await using client = new QuorateClient({ endpoints: [address] });
+    return isSlow(await client.status(address));
+  };
+  assert.equal(await isSlowAfterUp("--slow"), true);
+  assert.equal(await isSlowAfterUp("--fresh", "-y"), true);
+  assert.match((await quorate.fail(9, "up", "--no-slow")).stderr, /is running with --slow/u);
+  await quorate.succeed("down");
+  rmSync(join(quorate.stateHome, "quorate", "demo", "cluster.json"));
+  assert.equal(await isSlowAfterUp(), true);
+  await quorate.succeed("down");
+  assert.equal(await isSlowAfterUp("--no-slow"), false);
+});

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { QuorateClient, RequestError, type RequestOptions } from "@quorate/client/lib";
+import { steppedPlatform } from "../../testkit/src/manual-time.ts";
+import { cluster } from "./scripted-node.ts";
+
+const CALLS: Record<string, (client: QuorateClient, options: RequestOptions) => Promise<unknown>> = {
+  get: (client, options) => client.get("k", options),
+  put: (client, options) => client.put("k", "v", options),
+  "put with a TTL": (client, options) => client.put("k", "v", { ...options, ttlMs: 5000 }),
+  "put in a namespace": (client, options) => client.namespace("a/").put("k", "v", options),
+  grantLease: (client, options) => client.grantLease(5000, options),
+  revert: (client, options) => client.revert("k", { ...options, revision: 1 }),
+};
+
+for (const [title, isSlow, ofClient, ofCall, seconds] of [
+  ["the default timeout is 5 s on an ordinary cluster", false, {}, {}, 5],
+  ["the default timeout is 50 s on a slow cluster", true, {}, {}, 50],
+  ["a slow cluster leaves the client's timeout alone", true, { timeoutMs: 5000 }, {}, 5],
+  ["a slow cluster leaves a call's timeout alone", true, {}, { timeoutMs: 5000 }, 5],
+] as const) {
+  test(`${title}, before and after the first hello`, async (t) => {
+    const node = (await cluster(t, 1)).node(0);
+    node.hello = isSlow ? { isSlow } : {};
+    node.react = () => "silence";
+    const platform = steppedPlatform(100);
+    const { nowMs } = platform.stack;
+    await using client = new QuorateClient({ endpoints: [node.address], ...ofClient }, platform);
+    for (const round of ["first", "second"]) {
+      const beganMs = nowMs();
+      const ends = Object.entries(CALLS).map(async ([name, call]) => {
+        await assert.rejects(call(client, ofCall), RequestError);
+        assert.equal(Math.floor((nowMs() - beganMs) / 1000), seconds, `the ${round} ${name}`);
+      });
+      await Promise.all(ends);
+    }
+  });
+}
