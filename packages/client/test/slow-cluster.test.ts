@@ -5,14 +5,15 @@ import { QuorateClient, RequestError, type RequestOptions } from "@quorate/clien
 import { steppedPlatform } from "../../testkit/src/manual-time.ts";
 import { cluster } from "./scripted-node.ts";
 
-const CALLS: Record<string, (client: QuorateClient, options: RequestOptions) => Promise<unknown>> = {
-  get: (client, options) => client.get("k", options),
-  put: (client, options) => client.put("k", "v", options),
-  "put with a TTL": (client, options) => client.put("k", "v", { ...options, ttlMs: 5000 }),
-  "put in a namespace": (client, options) => client.namespace("a/").put("k", "v", options),
-  grantLease: (client, options) => client.grantLease(5000, options),
-  revert: (client, options) => client.revert("k", { ...options, revision: 1 }),
-};
+const CALLS: Record<string, (client: QuorateClient, options: RequestOptions) => Promise<unknown>> =
+  {
+    get: (client, options) => client.get("k", options),
+    put: (client, options) => client.put("k", "v", options),
+    "put with a TTL": (client, options) => client.put("k", "v", { ...options, ttlMs: 5000 }),
+    "put in a namespace": (client, options) => client.namespace("a/").put("k", "v", options),
+    grantLease: (client, options) => client.grantLease(5000, options),
+    revert: (client, options) => client.revert("k", { ...options, toRevision: 1 }),
+  };
 
 for (const [title, isSlow, ofClient, ofCall, seconds] of [
   ["the default timeout is 5 s on an ordinary cluster", false, {}, {}, 5],

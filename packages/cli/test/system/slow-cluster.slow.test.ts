@@ -20,7 +20,8 @@ test("up --slow: messages travel, and a killed leader is noticed by its silence 
   assert.equal((await quorate.status()).health, "healthy");
 
   const endpoints = [0, 1, 2].map((at) => `127.0.0.1:${quorate.basePort + at}`).join();
-  const outageMs = (await tookMs("kill", "leader")) + (await tookMs("put", "y", "2", "--endpoints", endpoints));
+  const outageMs =
+    (await tookMs("kill", "leader")) + (await tookMs("put", "y", "2", "--endpoints", endpoints));
   assert.ok(outageMs >= SLOW.electionTimeoutMs, `${outageMs} ms`);
   assert.equal(await quorate.succeed("get", "x"), "1\n");
 });

@@ -10,6 +10,9 @@ import {
   unknownNames,
 } from "./misreadings.ts";
 
+/** Carries {@link RequestLimits.extraMs} in the options with which one method calls another. */
+export const EXTRA_MS: unique symbol = Symbol("extraMs");
+
 /** The options that end a request early. */
 export const LIMIT_OPTIONS: readonly string[] = ["timeoutMs", "signal"];
 
@@ -153,7 +156,9 @@ export class PassedOptions {
 
   /** `timeoutMs` is the default timeout. */
   limits(timeoutMs: number): RequestLimits {
-    return { timeoutMs: this.timeoutMs(timeoutMs), signal: this.#signal() };
+    const limits = { timeoutMs: this.timeoutMs(timeoutMs), signal: this.#signal() };
+    const extraMs = (this.#options as { [EXTRA_MS]?: () => number } | null)?.[EXTRA_MS];
+    return extraMs === undefined ? limits : { ...limits, extraMs };
   }
 
   /** A whole number that the protocol can carry. */

@@ -9,7 +9,7 @@ import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/optio
 import type { RequestOptions } from "../connection/client-options.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { CallScope } from "../store/call-scope.ts";
+import { CallScope, optionsOf } from "../store/call-scope.ts";
 import { type Keys, keysArgument, keysOf, latin1Of } from "../values/keys.ts";
 import { type PlannedStep, PlanStore } from "./plan-store.ts";
 import type {
@@ -51,8 +51,8 @@ export async function revert(
   const confirm = passed.get("confirm") ?? ((): boolean => true);
   if (typeof confirm !== "function") throw invalidArgument("confirm", confirm, "a function");
   const onProgress = listenerOption(passed, "onProgress");
-  const { timeoutMs, signal } = parts.calls.limitsOf(passed);
-  const limits = { timeoutMs, ...(signal === null ? {} : { signal }) };
+  const limits = optionsOf(parts.calls.limitsOf(passed));
+  const { signal = null } = limits;
   // The scope ends if the cluster is restored, where the plan's conditions would mean nothing.
   const scope = new CallScope(parts.calls, { timeoutMs: Infinity, signal }, "the revert");
   const plan = new PlanStore();

@@ -6,7 +6,12 @@ import {
 } from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
 import { atTimeout } from "../runtime/long-timer.ts";
-import { type RequestLimits, limitsAfter, timeoutOf } from "../arguments/options-argument.ts";
+import {
+  type RequestLimits,
+  limitsAfter,
+  timeoutOf,
+  EXTRA_MS,
+} from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 
@@ -109,6 +114,7 @@ export function limitsLeft(stack: NetworkStack, limits: RequestLimits): () => Re
 }
 
 /** `limits` as the options of a public method. */
-export function optionsOf({ timeoutMs, signal }: RequestLimits): RequestOptions {
-  return signal === null ? { timeoutMs } : { timeoutMs, signal };
+export function optionsOf({ timeoutMs, signal, extraMs }: RequestLimits): RequestOptions {
+  const timeout = extraMs === undefined ? { timeoutMs } : { timeoutMs, [EXTRA_MS]: extraMs };
+  return signal === null ? timeout : { ...timeout, signal };
 }

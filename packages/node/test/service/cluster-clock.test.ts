@@ -15,7 +15,12 @@ class Member {
   #view = viewOf({ role: "follower", leaderId: "n2", commitIndex: 0, lastLogIndex: 0 });
 
   constructor({ isRestarted = false, messageDelayMs = 0 } = {}) {
-this.clock = new ClusterClock(() => this.time.nowMs(), this.store, () => this.newestMs, messageDelayMs);
+    this.clock = new ClusterClock(
+      () => this.time.nowMs(),
+      this.store,
+      () => this.newestMs,
+      messageDelayMs,
+    );
     if (isRestarted) this.#view = { ...this.#view, lastLogIndex: 5 };
     this.step({ commitIndex: 10, lastLogIndex: 10, lastLogTerm: 1, currentTerm: 1 });
     this.heartbeat();
