@@ -38,3 +38,17 @@ for (const [title, isSlow, ofClient, ofCall, seconds] of [
     }
   });
 }
+
+test("a client with a short timeout does not repeat its session setup on a slow cluster", async (t) => {
+  const group = await cluster(t, 1);
+  const node = group.node(0);
+  node.hello = { isSlow: true };
+  node.react = (request) =>
+    request.type === "OpenSession" ? "silence" : group.answer(node, request);
+  await using client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 1000 },
+    steppedPlatform(10),
+  );
+  await assert.rejects(client.put("k", "v", { timeoutMs: 4000 }), RequestError);
+  assert.equal(node.count("OpenSession"), 1);
+});

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeEvent, NodeEventKind, NodeId, NodeStatus } from "@quorate/wire";
-import { isSlow } from "@quorate/wire";
+import { isSlow, pacedMs } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
@@ -300,7 +300,7 @@ function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowPart[] {
   const remedy = isInjected
     ? "quorate heal"
     : `quorate doctor measures it now; if it is still slow, move ${dataDirectory} to a faster or dedicated disk`;
-  if (usualMs > SLOW_MS) {
+  if (usualMs > pacedMs(SLOW_MS, isSlow(status))) {
     const text = `the disk of ${nodeId} took ${usual} per recent sync (p99 ${worst})`;
     return [{ tookMs: usualMs, code, text, remedy }];
   }
@@ -309,9 +309,11 @@ function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowPart[] {
   return [{ tookMs: worstMs, code, text, remedy }];
 }
 
-function slowLinks({ nodeId, role, peers }: NodeStatus, voters: readonly NodeId[]): SlowPart[] {
+function slowLinks(status: NodeStatus, voters: readonly NodeId[]): SlowPart[] {
+  const { nodeId, role, peers } = status;
+  const slowMs = pacedMs(SLOW_MS, isSlow(status));
   return (role === "leader" ? peers : []).flatMap(({ id, roundTripMs, connected }) =>
-    connected && voters.includes(id) && roundTripMs !== null && roundTripMs > SLOW_MS
+    connected && voters.includes(id) && roundTripMs !== null && roundTripMs > slowMs
       ? {
           tookMs: roundTripMs,
           code: "slowLine",

@@ -1,6 +1,6 @@
 import type { ClientReply, ErrorReply, Outcome } from "@quorate/wire";
 import { afterTurns, ConnectionError, type StackTimer } from "@quorate/wire/net";
-import { REQUEST_ERRORS } from "@quorate/wire";
+import { REQUEST_ERRORS, pacedMs } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { InFlightCalls, TimedCall } from "./in-flight-calls.ts";
@@ -263,7 +263,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       effect === "read"
         ? Math.max(READ_ATTEMPT_MIN_MS, attemptBaseMs * READ_ATTEMPT_FRACTION)
         : Math.max(WRITE_ATTEMPT_MIN_MS, attemptBaseMs * WRITE_ATTEMPT_FRACTION);
-    return Math.min(limitMs, ATTEMPT_MAX_MS);
+    // However short the timeout, an attempt on a slow cluster needs several of its round trips.
+    const minMs = this.#context.nodes.isSlow === true ? pacedMs(WRITE_ATTEMPT_MIN_MS, true) : 0;
+    return Math.min(Math.max(limitMs, minMs), ATTEMPT_MAX_MS);
   }
 
   replied(endpoint: string, reply: ClientReply): void {

@@ -105,7 +105,8 @@ export class CallRunner {
   /** The timeout and signal of a request with these options. */
   limitsOf(options: PassedOptions): RequestLimits {
     const limits = options.limits(this.timeoutMs);
-    if (this.context.nodes.isSlow !== undefined || options.get("timeoutMs") !== null) return limits;
+    const isFinal = !this.#isPaced || this.context.nodes.isSlow !== undefined;
+    if (isFinal || options.get("timeoutMs") !== null) return limits;
     return { ...limits, extraMs: () => this.timeoutMs - this.#usualMs };
   }
 
@@ -197,7 +198,6 @@ export class CallRunner {
   }
 
   #createSessions(): Sessions {
-    const timeoutMs = (): number => this.timeoutMs;
     return new Sessions({
       stack: this.context.platform.stack,
       open: () =>
@@ -210,14 +210,12 @@ export class CallRunner {
               fields: () => ({}),
               read: sessionOf,
             }),
-            get attemptBaseMs() {
-              return timeoutMs();
-            },
+            attemptBaseMs: this.timeoutMs,
           },
         ),
       keep: (sessionId) =>
         this.#start(
-          { timeoutMs: this.timeoutMs, signal: null },
+          { timeoutMs: pacedMs(this.#usualMs, this.context.nodes.isSlow), signal: null },
           callRequest("KeepSession", {
             verb: "session keep-alive",
             fields: () => ({ sessionId }),

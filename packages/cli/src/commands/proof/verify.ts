@@ -58,7 +58,7 @@ const FAULTS: Readonly<Record<string, () => FaultKind>> = {
 };
 
 interface VerifyFlags {
-  readonly duration: number;
+  readonly duration: number | null;
   /** Null selects every fault that the target supports. */
   readonly faults: readonly string[] | null;
   readonly clients: number;
@@ -71,6 +71,9 @@ interface VerifyFlags {
 /** The checker holds the whole history in memory. */
 const OPERATIONS_MAX = 500_000;
 
+const DURATION_MS = 60_000;
+/** Enough for each kind of fault, and the election that follows it. */
+const SLOW_DURATION_MS = 180_000;
 const MIN_RATE = 10;
 const STATES_PER_SECOND = 10;
 /** Upper bound for a random seed, which should be short enough to retype. */
@@ -134,7 +137,7 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Op
   const monitor = new ClusterMonitor({ ...selected, endpoints }, STATES_PER_SECOND);
   const client = connect({
     endpoints,
-    timeoutMs: REQUEST_TIMEOUT_MS,
+    timeoutMs: paced(REQUEST_TIMEOUT_MS),
     clientName: "quorate-verify",
   });
   const close = async (): Promise<void> => {
@@ -160,7 +163,7 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Op
 }
 
 /** The requested rate, lowered if the run would exceed the checker's limit on operations. */
-function ratePerSecond(context: CommandContext, { rate, duration }: VerifyFlags): number {
+function ratePerSecond(context: CommandContext, rate: number, duration: number): number {
   const most = Math.max(1, Math.floor((OPERATIONS_MAX * 1_000) / duration));
   if (rate !== 0 && rate <= most) return rate;
   const reason = `the checker handles at most ${OPERATIONS_MAX.toLocaleString("en")} operations`;
@@ -214,20 +217,21 @@ async function runVerify(
   const opened = await openTarget(context, selected);
   const { target } = opened;
   const line = new ProgressLine(stderr, options.quiet);
+  const durationMs = flags.duration ?? Math.min(paced(DURATION_MS), SLOW_DURATION_MS);
   const seed = flags.seed ?? randomInt(SEED_MAX);
   try {
     const faults = chooseFaults(flags, target);
     const names = faults.length === 0 ? "no faults" : faults.map(({ name }) => name).join(", ");
-    const length = formatDuration(flags.duration);
+    const length = formatDuration(durationMs);
     printer.note(`${flags.clients} clients for ${length}, ${names}; seed ${seed}`);
     let current = "";
     const report = await verifyCluster({
       target,
       faults,
-      durationMs: flags.duration,
+      durationMs,
       clients: flags.clients,
       seed,
-      ratePerSecond: ratePerSecond(context, flags),
+      ratePerSecond: ratePerSecond(context, flags.rate, durationMs),
       okPerSecondMin: flags.minRate ?? MIN_RATE / paced(1),
       historyPath,
       signal: context.interrupts.claim(),
@@ -235,7 +239,7 @@ async function runVerify(
         current = stage === "tried" && record.event.kind === "happened" ? record.event.text : "";
         line.above(() => printer.note(faultLine(record, stage)));
       },
-      onPhase: (phase) => line.show(phaseText(phase, flags.duration, () => current)),
+      onPhase: (phase) => line.show(phaseText(phase, durationMs, () => current)),
     });
     return { report, seed };
   } finally {
@@ -285,7 +289,7 @@ export function addVerifyCommand({ program, act }: CommandLine): void {
     )
     .addOption(
       new Option("--duration <duration>", "length of the run")
-        .default(60_000, "60s")
+        .default(null, "60s; 3m on a slow cluster")
         .argParser(durationArgument),
     )
     .addOption(

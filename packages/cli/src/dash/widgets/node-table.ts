@@ -151,7 +151,8 @@ function timer(status: NodeStatus): string {
     // Only voters campaign.
     return memberOf(status)?.voter === true ? gauge(electionTimerLeft, TIMER_COLUMNS) : "-";
   }
-  const every = `${heartbeatIntervalMs}ms`;
+  const every =
+    heartbeatIntervalMs >= 1000 ? `${heartbeatIntervalMs / 1000}s` : `${heartbeatIntervalMs}ms`;
   return every.length + 2 <= TIMER_COLUMNS ? `♥ ${every}` : `♥${every}`;
 }
 
