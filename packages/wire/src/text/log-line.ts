@@ -27,7 +27,7 @@ function fieldText(value: unknown): string {
  * Formats a node's log line as time, level, message and fields. Other lines, such as a crash's
  * stack trace, are unchanged except that terminal controls are escaped.
  *
- * @param detail - `brief` leaves out the settings, and the fields of an event, which its sentence repeats
+ * @param detail - `brief` reduces events and routine lines to their sentence, and the pid to kill
  */
 export function formatLogLine(line: string, detail: "full" | "brief" = "full"): string {
   let record: Readonly<Record<string, unknown>>;
@@ -41,9 +41,10 @@ export function formatLogLine(line: string, detail: "full" | "brief" = "full"): 
   const level = record["level"];
   const levelName = typeof level === "number" ? (LEVELS[level] ?? String(level)) : fieldText(level);
   const message = record["msg"];
+  const isBrief = detail === "brief" && ("event" in record || levelName === "info");
+  const isShown = (name: string): boolean => (isBrief ? name === "pid" : !OMITTED_FIELDS.has(name));
   const fields = Object.entries(record)
-    .filter(([name, value]) => !OMITTED_FIELDS.has(name) && value !== undefined)
-    .filter(([name]) => detail === "full" || !("event" in record || name === "config"))
+    .filter(([name, value]) => isShown(name) && value !== undefined)
     .map(([name, value]) => `${visibleText(name)}=${fieldText(value)}`);
   return [
     timeOf(record["time"]),
