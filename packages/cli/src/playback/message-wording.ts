@@ -8,9 +8,6 @@ import type { Append, Exchanged, Message, TraceEvent } from "./trace-event.ts";
 import { endsOf, isExchange } from "./trace-event.ts";
 import type { Coverage } from "./trace-gaps.ts";
 
-/** A message that is missing from this much of its recipient's trace is drawn as lost. */
-const LOST_AFTER_MS = 100;
-
 /** One message, with the ends that the traces show. */
 export interface Passage {
   readonly from: NodeId;

@@ -30,6 +30,7 @@ const TURN_OF_ROLE = {
  */
 export class NodeReplay {
   readonly id: NodeId;
+  readonly hasPreVotes: boolean;
   readonly electionTicks: number;
   state: NodeSnapshot;
   configuration: Configuration;
@@ -53,6 +54,7 @@ export class NodeReplay {
     this.#replay = new CoreReplay(checkpoint);
     const { core, config } = this.#replay;
     this.id = id;
+    this.hasPreVotes = config.plainElections !== true;
     this.electionTicks = whole(config.electionTicks);
     this.configuration = core.configuration;
     this.state = this.#confirmed = snapshotOf(id, core, core.commitIndex);
@@ -114,7 +116,7 @@ export class NodeReplay {
   #deciding(core: RaftCore): Deciding {
     const { id, electionTicks } = this;
     const supporters = tallyOf(core)?.from ?? [];
-    const hasPreVotes = this.#replay?.config.plainElections !== true;
+    const { hasPreVotes } = this;
     return {
       id,
       electionTicks,

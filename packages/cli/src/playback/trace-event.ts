@@ -67,6 +67,8 @@ export interface TraceEvent<Shown extends Fact = Fact> {
 /** An unbroken part of a trace. */
 export interface Span {
   readonly fromTerm: number;
+  /** Whether the node ran in a slow cluster, which delays every message. */
+  readonly isSlow: boolean;
   fromMs: number | null;
   toTerm: number;
   toMs: number;

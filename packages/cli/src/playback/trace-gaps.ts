@@ -1,4 +1,4 @@
-import type { NodeId } from "@quorate/wire";
+import { type NodeId, SLOW } from "@quorate/wire";
 import type { Ordered } from "./causal-order.ts";
 import type { Episode, Gap, NodeSnapshot } from "./episode.ts";
 import { WRITE_EVENTS_MAX } from "./retained-events.ts";
@@ -6,6 +6,9 @@ import type { NodeRecord, Span, Traces } from "./trace-event.ts";
 
 /** A trace may be this much older or younger than an episode's ends, and still count as whole. */
 const SLACK_MS = 15;
+
+/** A message that is missing from this much of its recipient's trace is drawn as lost. */
+const LOST_AFTER_MS = 100;
 
 /** Tells whose traces cover an episode. */
 export class Coverage {
@@ -41,6 +44,12 @@ export class Coverage {
     return this.#spansOf(id).some(
       (span) => (span.fromMs ?? 0) + shift <= fromMs && span.toMs + shift >= toMs,
     );
+  }
+
+  /** Whether the trace of `id` would show a message that was sent to it at `sentMs`. */
+  coversArrival(id: NodeId, sentMs: number): boolean {
+    const delayMs = this.#spansOf(id).at(-1)?.isSlow === true ? SLOW.messageDelayMs : 0;
+    return this.covers(id, sentMs, sentMs + delayMs + LOST_AFTER_MS);
   }
 
   /** The states of the nodes that ran throughout and took no part, such as a cut-off leader. */

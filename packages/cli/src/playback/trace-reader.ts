@@ -58,7 +58,8 @@ export class TraceReader {
     });
     const { role, term, commitIndex, lastIndex } = node.state;
     const { nextSequence, inFlight } = checkpoint.image.persistence;
-    this.span = { fromTerm: term, toTerm: term, fromMs: null, toMs: 0 };
+    const isSlow = !node.hasPreVotes;
+    this.span = { isSlow, fromTerm: term, toTerm: term, fromMs: null, toMs: 0 };
     this.#node = node;
     this.#events = events;
     this.#before = node.state;

@@ -268,3 +268,37 @@ test("a failover among five nodes folds into a few steps, which leave the dead n
     assert.deepEqual(episode.gaps, []);
   }
 });
+
+test("an election without pre-votes folds too, although nobody sees the leader exit", () => {
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const real = new TracedCluster({ seed, size: 5, plainElections: true, delayMaxMs: 10 });
+    const leader = real.settle();
+    real.kill(leader);
+    real.settle();
+    const episode = lastWon(real.read());
+    auditFolding(episode);
+    const text = transcript(folded(episode));
+    assert.match(text, /hears nothing.*candidate[^]*for their votes[^]*wins[^]*commits/u);
+    assert.doesNotMatch(text, /pre-vote/u);
+    assert.ok(
+      folded(episode)
+        .steps.flatMap(drawnIn)
+        .every(({ to }) => to !== leader),
+      text,
+    );
+  }
+});
+
+test("on a slow cluster, a message is not called lost while it may still be on its way", () => {
+  const real = new TracedCluster({ seed: 1, size: 3, plainElections: true });
+  real.kill(real.settle());
+  real.drops = () => true;
+  const lastAfter = (ms: number): string => {
+    real.run(ms);
+    return transcript(episodesOf(real.read()).at(-1) ?? assert.fail("no election"));
+  };
+  const early = lastAfter(550);
+  assert.match(early, /without a winner[^]*asks/u);
+  assert.doesNotMatch(early, /in time/u);
+  assert.match(lastAfter(1000), /does not show it arriving in time/u);
+});

@@ -21,6 +21,7 @@ export interface TracedClusterOptions {
   readonly skewMs?: number;
   readonly delayMaxMs?: number;
   readonly lossRate?: number;
+  readonly plainElections?: boolean;
   readonly segmentCells?: number;
 }
 
@@ -54,6 +55,7 @@ export class TracedCluster {
       const bootId = `${nodeId}-${this.nowMs}`;
       const trace = new NodeTrace({ nodeId, bootId, wallMs, segmentCells });
       this.traces.set(nodeId, trace);
+      if (options.plainElections === true) given[0] = { ...given[0], plainElections: true };
       return trace.createCore(...given);
     };
     this.cluster = new Cluster({
