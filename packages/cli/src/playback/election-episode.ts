@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import type { LinkCut } from "../cluster/health/link-cuts.ts";
 import { causalOrder, type Ordered } from "./causal-order.ts";
-import { alikeInElection } from "./election-folds.ts";
+import { alikeInElection, isImplied } from "./election-folds.ts";
 import type { Episode, Step } from "./episode.ts";
 import { nodesOf, stepsOf } from "./episode-steps.ts";
 import { foldSteps, withoutDeadEnds } from "./folded-steps.ts";
@@ -68,7 +68,11 @@ export function electionEpisode(
             isRepetition(passage, ordered, order, coverage) ? null : electionClause(passage),
           cuts,
         ),
-  ).map((one) => ({ ...one, alike: alikeInElection(one.ordered) }));
+  ).map((one) => ({
+    ...one,
+    alike: alikeInElection(one.ordered),
+    isImplied: isImplied(one.ordered),
+  }));
   const steps = told.map(({ step }) => step);
   const fewer = withFoldedPreVotes(order, withoutDeadEnds(told, coverage));
   const nodes = nodesOf(order);

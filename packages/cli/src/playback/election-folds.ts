@@ -11,6 +11,18 @@ import {
   refusalOf,
   tallyOf,
 } from "./message-wording.ts";
+import { isTurn } from "./trace-event.ts";
+
+/** A candidate's storing of its own vote, which its candidacy announces. */
+export function isImplied({ event }: Ordered): boolean {
+  const { before, after } = event;
+  return (
+    isTurn(event, "other") &&
+    before.role === "candidate" &&
+    after.role === "candidate" &&
+    before.term === after.term
+  );
+}
 
 export function alikeInElection(ordered: Ordered): Alike | undefined {
   const { nodeId, fact } = ordered.event;
@@ -42,14 +54,20 @@ function alikeReply(passage: Passage): Alike | undefined {
   }
   if (message.type !== "RequestVoteReply") return undefined;
   if (!message.voteGranted) {
-    const [, refuse] = refusalOf(passage, message, ` to vote for ${to}`);
-    return alikeBy(from, (names) => `${names} ${refuse}`);
+    const clause = (all: readonly Told[]): string => byPredicate(all.flatMap(refusalIn));
+    return { kind: `no votes for ${to} in term ${message.term}`, nodeId: from, clause };
   }
   return {
     kind: `votes for ${to} in term ${message.term}`,
     nodeId: from,
     clause: (all) => `${namesOf(all)} grant their votes to ${to}${tallyOf(receipt, message)}`,
   };
+}
+
+function refusalIn({ ordered }: Told): (readonly [string, Predicate])[] {
+  const passage = passageOf(ordered);
+  if (passage?.message.type !== "RequestVoteReply") return [];
+  return [[passage.from, refusalOf(passage, passage.message, ` to vote for ${passage.to}`)]];
 }
 
 function broadcast(to: string, clause: (names: string) => string): Alike {

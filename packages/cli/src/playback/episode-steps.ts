@@ -12,6 +12,8 @@ export interface Told {
   readonly ordered: Ordered;
   readonly step: Step;
   readonly alike?: Alike | undefined;
+  /** When folded, it has no step, and its change shows in the previous step of its node. */
+  readonly isImplied?: boolean;
 }
 
 /** Steps of the same `kind` differ only in one node, and can be folded into one. */

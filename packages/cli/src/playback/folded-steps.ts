@@ -78,7 +78,8 @@ function groupsOf(order: readonly Ordered[], all: readonly Told[]): Group[] {
       const members = groups[at]?.members ?? [];
       const isRetry = members.some(({ alike }) => alike?.nodeId === told.alike?.nodeId);
       const isTooEarly = at < Math.max(cause, isChange ? place.acted : place.changed);
-      if (told.alike === undefined || isRetry || isTooEarly) {
+      if (told.isImplied === true) at = place.acted;
+      else if (told.alike === undefined || isRetry || isTooEarly) {
         at = groups.push({ members: [told], changes: [] }) - 1;
       } else groups[at]?.members.push(told);
       place.acted = Math.max(place.acted, at);

@@ -6,20 +6,31 @@ import { isTurn } from "./trace-event.ts";
 
 interface Round {
   readonly opening: string;
-  readonly requests: Told[];
+  readonly term: number;
+  /** How often its node has asked. */
+  tries: number;
+  /** The latest to each node. */
+  readonly requests: Map<NodeId, Told>;
   readonly replies: Map<NodeId, Predicate>;
   /** The step that decided the round, or its latest one. */
   last: Told;
 }
 
-/** Replaces each round of pre-votes with one step, at its end. Late replies are left out. */
+/** Replaces each round of pre-votes and its retries with one step, at its end, without late replies. */
 export function withFoldedPreVotes(order: readonly Ordered[], all: readonly Told[]): Told[] {
   const toldAt = new Map(all.map((told) => [told.ordered, told]));
   const rounds: Round[] = [];
   const current = new Map<NodeId, Round>();
   const sentIn = new Map<Ordered | null, Round | undefined>();
   const open = (id: NodeId, opening: string, last: Told): Round => {
-    const round = { opening, requests: [], replies: new Map(), last };
+    const round = {
+      opening,
+      term: last.ordered.event.term,
+      tries: 1,
+      requests: new Map(),
+      replies: new Map(),
+      last,
+    };
     rounds.push(round);
     current.set(id, round);
     return round;
@@ -29,16 +40,19 @@ export function withFoldedPreVotes(order: readonly Ordered[], all: readonly Told
     const [told, passage] = [toldAt.get(ordered), passageOf(ordered)];
     sentIn.set(ordered, current.get(nodeId));
     if (told === undefined) continue;
-    if (isTurn(ordered.event, "preVote")) open(nodeId, told.step.sentence, told);
-    else if (passage?.message.type === "PreVote") {
+    if (isTurn(ordered.event, "preVote")) {
+      const round = before.role === "preCandidate" ? current.get(nodeId) : undefined;
+      if (round === undefined) open(nodeId, told.step.sentence, told);
+      else [round.tries, round.last] = [round.tries + 1, told];
+    } else if (passage?.message.type === "PreVote") {
       const { from, to, message } = passage;
       let round = sentIn.get(ordered.partner) ?? current.get(from);
-      // Without the sender's trace, only a repeated request shows that a new round has begun.
-      if (round?.requests.every(({ step }) => step.message?.to !== to) !== true) {
+      // Without the sender's trace, a round is known only by its term.
+      if (round?.term !== message.term) {
         round = open(from, `${from} asks for pre-votes in term ${message.term}.`, told);
       }
-      round.requests.push(told);
-    } else if (passage?.message.type === "PreVoteReply" && before.term === after.term) {
+      round.requests.set(to, told);
+    } else if (passage?.message.type === "PreVoteReply") {
       const { from, to, message, receipt } = passage;
       const round = current.get(to);
       const isAwaited =
@@ -48,19 +62,30 @@ export function withFoldedPreVotes(order: readonly Ordered[], all: readonly Told
       if (round !== undefined && isAwaited) {
         round.replies.set(from, message.voteGranted ? AGREES : refusalOf(passage, message, ""));
         round.last = told;
-      }
-    } else continue;
+      } else if (before.term < after.term) continue;
+    } else {
+      const round = ordered.event.fact.kind === "turn" ? current.get(nodeId) : undefined;
+      if (round === undefined || !givesUp(ordered)) continue;
+      round.last = told;
+    }
     toldAt.delete(ordered);
   }
   for (const round of rounds) toldAt.set(round.last.ordered, stepOf(round));
   return order.flatMap((ordered) => toldAt.get(ordered) ?? []);
 }
 
+function givesUp({ event: { before, after } }: Ordered): boolean {
+  return before.role === "preCandidate" && after.role === "follower";
+}
+
 const AGREES: Predicate = ["would vote for it", "would vote for it"];
 
-function stepOf({ opening, requests, replies, last }: Round): Told {
-  const sentence = replies.size === 0 ? opening : `${opening} ${byPredicate([...replies])}.`;
-  const messages = requests.flatMap(({ step }) => step.message ?? []);
+function stepOf({ opening, tries, requests, replies, last }: Round): Told {
+  const retries = tries === 1 ? "" : ` It asks ${tries} times.`;
+  const answers = replies.size === 0 ? "" : ` ${byPredicate([...replies])}.`;
+  const end = givesUp(last.ordered) ? ` ${last.step.nodeId} ends its campaign.` : "";
+  const sentence = opening + retries + answers + end;
+  const messages = [...requests.values()].flatMap(({ step }) => step.message ?? []);
   const step = { ...last.step, sentence, message: messages[0] ?? null, messages };
   return { ordered: last.ordered, step };
 }

@@ -202,6 +202,7 @@ test("a restarted node's trace is reported as missing, and a long election is sh
   const unfinished = episodesOf(real.read()).at(-1);
   assert.equal(unfinished?.title, "An election without a winner so far");
   assert.equal(unfinished.steps.length, 161);
+  assert.match(folded(unfinished).steps[1]?.sentence ?? "", /It asks \d+ times/u);
   real.restart(other);
   real.settle();
   real.run(1500);
@@ -265,6 +266,7 @@ test("a failover among five nodes folds into a few steps, which leave the dead n
       text,
     );
     assert.match(text, /would vote for it[^]*asks n\d, n\d and n\d for their votes[^]*commits/u);
+    assert.doesNotMatch(text, /stores the new term/u);
     assert.deepEqual(episode.gaps, []);
   }
 });

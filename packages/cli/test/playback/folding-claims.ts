@@ -20,7 +20,7 @@ export function auditFolding(episode: Episode): void {
   const [all, shown] = [episode.steps.flatMap(messagesOf), steps.flatMap(messagesOf)];
   assert.equal(new Set(shown).size, shown.length, text);
   for (const { message, nodeId } of episode.steps) {
-    if (message?.to !== nodeId || message.label.endsWith("pre-vote")) continue;
+    if (message?.to !== nodeId || /pre-?vote/iu.test(message.label)) continue;
     assert.ok(shown.includes(message), `a message that arrived is left out\n${text}`);
     if (message.verdict === "request") continue;
     const request = message.label.endsWith("vote") ? "RequestVote" : "AppendEntries";
