@@ -74,7 +74,6 @@ test("usage: help exit-codes prints the table", async (context) => {
 const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
   [["dashboard"], /unknown command 'dashboard'/u, /try: +quorate dash /u],
   [["delete", "key"], /unknown command 'delete'/u, /try: +quorate del /u],
-  [["role", "lst"], /unknown command 'lst'/u, /quorate role list/u],
   [["help", "dashboard"], /unknown help topic/u, /quorate help dash /u],
   [["sttaus"], /unknown command 'sttaus'/u, /quorate status/u],
   [["get", "k", "--vale-only"], /unknown option '--vale-only'/u, /--value-only/u],

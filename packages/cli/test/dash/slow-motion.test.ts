@@ -153,7 +153,7 @@ test("u unfolds a replay and folds it again at the same step, also on the sequen
   const sentence = () => dashboard.ui.playback?.episode.steps[dashboard.ui.playback.step]?.sentence;
   const count = election.steps.length;
   for (const key of ["e", "6"]) {
-    const screen = await after(key, "down", "down", "down");
+    const screen = await after(key, "pageup", "down", "down");
     const before = sentence();
     assert.match(screen, new RegExp(`u unfolds all ${count}`, "u"));
     assert.match(await after("u"), new RegExp(`of ${count} · u folds`, "u"));
