@@ -20,9 +20,17 @@ export function isNarrow(text: string): boolean {
   return NARROW.test(text);
 }
 
+/** Every frame measures nearly the same lines. */
+const WIDTHS = new Map<string, number>();
+const WIDTHS_MAX = 1000;
+
 /** Columns that `text` takes on a terminal. */
 export function widthOf(text: string): number {
-  return NARROW.test(text) ? text.length : stringWidth(text);
+  if (NARROW.test(text)) return text.length;
+  const width = WIDTHS.get(text) ?? stringWidth(text);
+  if (WIDTHS.size >= WIDTHS_MAX) WIDTHS.clear();
+  WIDTHS.set(text, width);
+  return width;
 }
 
 /** Columns that painted text takes. */
