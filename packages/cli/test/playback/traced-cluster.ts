@@ -20,6 +20,8 @@ export interface TracedClusterOptions {
   /** Each node's clock is wrong by up to this much. */
   readonly skewMs?: number;
   readonly delayMaxMs?: number;
+  /** Every message takes this long, and elections are those of `up --slow`. */
+  readonly slowMs?: number;
   readonly lossRate?: number;
   readonly plainElections?: boolean;
   readonly segmentCells?: number;
@@ -62,6 +64,10 @@ export class TracedCluster {
       logs: Object.fromEntries(ids.map((id) => [id, []])),
       below: (exclusiveMax) => this.random.below(exclusiveMax),
       isChecked: false,
+      config:
+        options.slowMs === undefined
+          ? {}
+          : { plainElections: true, heartbeatTicks: 200, electionTicks: 600 },
       coreClass: function (...given: Parameters<typeof create>) {
         return create(...given);
       } as unknown as typeof RaftCore,
@@ -155,12 +161,12 @@ export class TracedCluster {
 
   /** Like TCP, a link keeps the order of its messages. */
   #post(from: NodeId, to: NodeId, message: RaftMessage): void {
-    const { delayMaxMs = 2, lossRate = 0 } = this.#options;
+    const { delayMaxMs = 2, lossRate = 0, slowMs = 1 } = this.#options;
     const posted = { from, to, message };
     this.sent.push(posted);
     if (this.random.chance(lossRate) || this.drops(message)) return;
     const freeMs = this.#linkFreeMs.get(from + to) ?? 0;
-    const atMs = Math.max(freeMs, this.nowMs + 1 + this.random.below(delayMaxMs));
+    const atMs = Math.max(freeMs, this.nowMs + slowMs + this.random.below(delayMaxMs));
     this.#linkFreeMs.set(from + to, atMs);
     const run = (): void => {
       if (this.cluster.isLost(posted)) return;

@@ -1,0 +1,229 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import type { NodeId, NodeStatus } from "@quorate/wire";
+import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
+import { describeEntry } from "../../../node/src/reports/entry-text.ts";
+import { LiveTraces } from "../../src/dash/live/live-traces.ts";
+import { movingScene } from "../../src/dash/live/moving-scene.ts";
+import { sentenceOf } from "../../src/dash/live/sentence.ts";
+import { Guide } from "../../src/dash/narration/guide.ts";
+import { frameLines } from "../../src/dash/screens/frame.ts";
+import { paintedWidthOf } from "../../src/dash/text/format.ts";
+import { TracedCluster } from "../playback/traced-cluster.ts";
+import { driven } from "./driven.ts";
+import { addressOf, NOON, statusOf } from "./synthetic.ts";
+
+/** A dashboard of five real cores on a simulated slow network, whose clocks are wrong. */
+class Watched {
+  readonly real: TracedCluster;
+  readonly traces = new LiveTraces(
+    (address) => this.#inspect(`n${address.at(-1)}`),
+    () => this.real.nowMs,
+  );
+  readonly dash = driven({
+    traces: this.traces,
+    expireTimer: (address) =>
+      Promise.resolve(this.real.input(`n${address.at(-1)}`, (core) => core.expireTimer())),
+  });
+
+  constructor(seed: number) {
+    this.real = new TracedCluster({ seed, size: 5, slowMs: 500, skewMs: 3_600_000 });
+    this.real.nowMs = NOON;
+  }
+
+  /** n1 leads term 1, and its next heartbeat is due in a moment. */
+  static async led(seed = 1): Promise<Watched> {
+    const watched = new Watched(seed);
+    await watched.pass(200);
+    watched.timeOut("n1");
+    await watched.pass(3000);
+    return watched;
+  }
+
+  timeOut(id: NodeId): void {
+    while (this.dash.press().selected?.id !== id) this.dash.press("tab");
+    this.dash.press("o");
+  }
+
+  put(id: NodeId, value: string): void {
+    this.real.write(
+      id,
+      encodeCommand({ kind: "put", key: Buffer.from("x"), value: Buffer.from(value) }),
+    );
+  }
+
+  kill(id: NodeId): void {
+    this.real.kill(id);
+    this.dash.cluster.end(id, "refused", "connection refused");
+  }
+
+  async pass(ms: number) {
+    const { real, dash, traces } = this;
+    for (let left = ms; left > 0; left -= 250) {
+      real.run(Math.min(left, 250));
+      dash.cluster.atMs = real.nowMs;
+      for (const id of real.running) dash.cluster.report([id], this.#statusOf(id));
+      traces.poll(dash.cluster.state);
+      await setImmediate();
+    }
+    const { view, activity } = dash.press();
+    assert.equal(activity?.problem, null);
+    const { messages } = movingScene(view, activity, null);
+    const labels = [...new Set(messages.map(({ label }) => label))];
+    return { sentence: sentenceOf(view, activity), messages, labels, screen: dash.screen() };
+  }
+
+  #statusOf(id: NodeId): Partial<NodeStatus> {
+    const { cluster } = this.real;
+    const { peers, ...view } = cluster.view(id);
+    const matchOf = (peer: NodeId) => ({
+      matchIndex: peers.find((one) => one.id === peer)?.matchIndex ?? null,
+    });
+    return {
+      ...view,
+      origin: null,
+      peers: statusOf(id, cluster.ids).peers.map((peer) => Object.assign(peer, matchOf(peer.id))),
+      logTail: cluster.core(id).termRuns(100),
+      messageDelayMs: 500,
+      electionTimeoutMs: 6000,
+      electionTimerMs: 10 * view.electionTimeoutTicks,
+      electionTimerLeft:
+        view.role === "leader" ? null : view.electionTicksLeft / view.electionTimeoutTicks,
+    };
+  }
+
+  #inspect(id: NodeId): ReturnType<ConstructorParameters<typeof LiveTraces>[0]> {
+    const { cluster, traces } = this.real;
+    const entries = cluster.logTerms(id).flatMap((_, at) => cluster.core(id).entryAt(at + 1) ?? []);
+    return {
+      trace: (after) =>
+        Promise.resolve(
+          traces.get(id)?.page(after?.bootId ?? null, after?.position ?? 0) ?? assert.fail(),
+        ),
+      log: () => Promise.resolve(entries.map(describeEntry)),
+    };
+  }
+}
+
+test("live view: an election goes from the timers to the counted votes", async () => {
+  const watched = new Watched(1);
+  const waiting = await watched.pass(3000);
+  const seconds = watched.real.running.map((id) =>
+    Math.ceil(watched.real.cluster.view(id).electionTicksLeft / 100),
+  );
+  for (const left of seconds) assert.ok(waiting.screen.includes(`━ ${left}s `));
+  watched.timeOut("n3");
+  const asking = await watched.pass(300);
+  assert.deepEqual(asking.labels, ["RequestVote"]);
+  assert.match(asking.screen, /■□□ 1 vote, needs 3/u);
+  assert.deepEqual((await watched.pass(500)).labels, ["vote"]);
+  const won = await watched.pass(500);
+  assert.match(won.screen, /5 votes: majority/u);
+  assert.equal(
+    won.sentence,
+    "n3 times out and asks for votes in term 1; n1, n2, n4 and n5 vote for n3; n3 has a majority and is the leader.",
+  );
+});
+
+test("live view: an entry goes from the client to a majority, and is applied", async () => {
+  const watched = await Watched.led();
+  watched.put("n1", "1");
+  const steps = [];
+  for (const ms of [300, 500, 500, 500]) {
+    const { labels, screen } = await watched.pass(ms);
+    const cells = [/log ·\(x=1\)/gu, /log ·\[x=1✓\]/gu].map(
+      (cell) => [...screen.matchAll(cell)].length,
+    );
+    steps.push([...labels, ...cells]);
+  }
+  assert.deepEqual(steps, [
+    ["x=1", "AppendEntries x=1", 1, 0],
+    ["x=1", "stored", 5, 0],
+    ["done", "commit x=1", 4, 1],
+    ["done", "ok", 0, 5],
+  ]);
+});
+
+test("live view: the tour's three things to try end as it promises", async () => {
+  const watched = await Watched.led();
+  watched.kill("n2");
+  watched.put("n1", "1");
+  assert.match((await watched.pass(2000)).sentence, /n3, n4 and n5 store it; a majority has it/u);
+  watched.kill("n1");
+  assert.match((await watched.pass(1000)).sentence, /^No leader sends heartbeats/u);
+  watched.real.restart("n2");
+  watched.timeOut("n2");
+  assert.match(
+    (await watched.pass(1250)).sentence,
+    /n3, n4 and n5 refuse, each because its own log is longer/u,
+  );
+  watched.kill("n2");
+  watched.timeOut("n3");
+  await watched.pass(250);
+  watched.timeOut("n4");
+  assert.match((await watched.pass(1250)).sentence, /n5 votes for n3: a split vote/u);
+});
+
+test("live view: a deposed leader's write is never shown as committed", async () => {
+  const watched = await Watched.led();
+  watched.real.drops = ({ term }) => term === 1;
+  watched.put("n1", "1");
+  assert.match((await watched.pass(1500)).sentence, /waits until it knows of 3 copies/u);
+  watched.timeOut("n2");
+  const { sentence, screen } = await watched.pass(3000);
+  assert.match(sentence, /^n1 drops its uncommitted entries/u);
+  assert.doesNotMatch(screen, /x=1/u);
+});
+
+test("live view: in random runs, every arrow was sent, and every screen fits", async () => {
+  for (const seed of [2, 3, 4]) {
+    const watched = await Watched.led(seed);
+    const { real } = watched;
+    for (let step = 0; step < 20; step++) {
+      if (real.random.chance(0.2)) watched.timeOut(`n${1 + real.random.below(5)}`);
+      else watched.put(real.leader ?? "n1", "你好\u001B[2J".repeat(real.random.below(4)));
+      const sentBefore = real.sent.length;
+      const { messages } = await watched.pass(750);
+      for (const { from, to } of messages.filter((one) => one.from !== null && one.to !== null)) {
+        assert.ok(real.sent.slice(sentBefore).some((one) => one.from === from && one.to === to));
+      }
+      const size = { columns: 60 + real.random.below(90), rows: 15 + real.random.below(35) };
+      const lines = frameLines(watched.dash.press(), size, {
+        colours: "none",
+        ascii: step % 2 === 0,
+      });
+      assert.equal(lines.length, size.rows);
+      for (const line of lines)
+        assert.ok(paintedWidthOf(line) <= size.columns && !line.includes("\u001B"), line);
+    }
+  }
+});
+
+test("live view: an ordinary cluster gets no requests and no extra frames", () => {
+  const asked: string[] = [];
+  const traces = new LiveTraces(
+    (address) => assert.fail(String(asked.push(address))),
+    () => NOON,
+  );
+  const { dashboard, press } = driven({ traces });
+  assert.match(press("o").ui.message?.text ?? "", /up --slow/u);
+  dashboard.onChange(() => asked.push("a frame"));
+  traces.poll(dashboard.cluster);
+  dashboard.animate(100, traces.isFollowing);
+  assert.deepEqual([asked, press().activity], [[], null]);
+});
+
+test("live view: the keys change the tour's cluster only once it is handed over", () => {
+  const guide = new Guide(true);
+  const expired: string[] = [];
+  const { cluster, press } = driven({
+    guide,
+    expireTimer: (address) => Promise.resolve(void expired.push(address)),
+  });
+  cluster.report(cluster.ids, { messageDelayMs: 500 });
+  assert.match(press("o").ui.message?.text ?? "", /when the tour ends/u);
+  guide.handOver("Yours", []);
+  press("down", "o");
+  assert.deepEqual(expired, [addressOf("n2")]);
+});
