@@ -1,5 +1,6 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import type { AimedFault, NodeStatus } from "@quorate/wire";
+import { connect } from "../connection/connect.ts";
 import { LiveTraces } from "./live/live-traces.ts";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
 import { Dashboard } from "./controller/dashboard.ts";
@@ -38,6 +39,7 @@ export class DashRuntime {
   readonly #requests: ClusterClient;
   readonly #traces = new LiveTraces((address) => this.#connected().inspect(address), nowMs);
   readonly #timers: NodeJS.Timeout[] = [];
+  readonly #closed = new AbortController();
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   /** For the streams and for questions to one node, which work whatever its cluster is. */
   #client: QuorateClient | null = null;
@@ -65,7 +67,7 @@ export class DashRuntime {
       traces: this.#traces,
       expireTimer: (address) => this.#connected().inspect(address).expireTimer(),
       hasKeys: !options.once && options.stdin.isTTY,
-      write: (key, value) => writeKey(this.#requests.get(), key, value),
+      write: (key, value) => this.#write(key, value),
       endpoints: () => this.#requests.endpoints,
       nowMs,
       onQuit: (leaving) => this.#quit.resolve(leaving),
@@ -113,6 +115,7 @@ export class DashRuntime {
 
   /** Closes the streams, timers and connections, and waits for running commands to finish. */
   async close(): Promise<void> {
+    this.#closed.abort();
     for (const timer of this.#timers) {
       clearInterval(timer);
     }
@@ -126,6 +129,15 @@ export class DashRuntime {
       this.#options.stderr.write("Waiting for the running command to finish.\n");
     }
     await commandsEnded;
+  }
+
+  /** On a slow cluster, a session's own entries would delay the write and crowd it out of sight. */
+  async #write(key: string, value: string): Promise<StatusMessage> {
+    if (!this.#traces.isFollowing)
+      return await writeKey(this.#requests.get(), key, value, this.#closed.signal);
+    const endpoints = [...this.#requests.endpoints];
+    await using client = connect({ endpoints, clientName: "quorate-dash", sessions: false });
+    return await writeKey(client, key, value, this.#closed.signal);
   }
 
   #animate(frameMs: number): void {
@@ -185,11 +197,17 @@ export class DashRuntime {
 }
 
 /** Writes one key and describes the outcome. Never rejects. */
-async function writeKey(client: QuorateClient, key: string, value: string): Promise<StatusMessage> {
+async function writeKey(
+  client: QuorateClient,
+  key: string,
+  value: string,
+  signal: AbortSignal,
+): Promise<StatusMessage> {
   const startedAt = performance.now();
   try {
     const { revision, index, term } = await client.put(key, value, {
       timeoutMs: paced(WRITE_TIMEOUT_MS),
+      signal,
     });
     const took = `${milliseconds(performance.now() - startedAt)} ms`;
     const where = `revision ${revision}, entry ${index} of term ${term}`;

@@ -19,13 +19,17 @@ export function entryCell({ name, term, stage }: Omit<SceneEntry, "index">): Spa
 export function logCells(log: readonly SceneEntry[], width: number): Span[] {
   const label: Span = ["log ", "dim"];
   if (log.length === 0) return [["log empty", "dim"]];
-  const writes = log.filter(({ name }) => name !== null).map(entryCell);
+  // A write takes at least three cells, so earlier ones cannot fit, and are not measured.
+  const writes = log
+    .filter(({ name }) => name !== null)
+    .slice(-Math.ceil(width / 3))
+    .map(entryCell);
   if (writes.length === 0) return [label, ...log.slice(4 - width).map(entryCell)];
-  const choices = [
-    [label, ...log.map(entryCell)],
-    [label, ...writes],
-    writes,
-    ...writes.slice(1).map((_, at): Span[] => [["…", "dim"], ...writes.slice(at + 1)]),
-  ];
-  return choices.find((spans) => widthOfSpans(spans) <= width) ?? writes.slice(-1);
+  const widths = writes.map((write) => widthOfSpans([write]));
+  let spare = widths.reduce((left, one) => left - one, width);
+  if (spare >= 4 + log.length - writes.length) return [label, ...log.map(entryCell)];
+  if (spare >= 0) return spare >= 4 ? [label, ...writes] : writes;
+  while (spare < 1 && widths.length > 1) spare += widths.shift() ?? 0;
+  const shown = writes.slice(-widths.length);
+  return spare < 1 ? shown : [["…", "dim"], ...shown];
 }

@@ -9,10 +9,16 @@ import { type Activity, ENTRIES_SHOWN } from "./live-traces.ts";
 
 const NAME_COLUMNS = 12;
 
+/** Measuring text is slow, and every frame needs the names in every log. */
+const NAMES = new WeakMap<DescribedEntry, string>();
+
 /** A write's short name, such as `x=1`. Null for bookkeeping, or if its content is not known yet. */
 export function nameOf(entry: DescribedEntry | undefined): string | null {
   if (entry === undefined || isBookkeeping(entry)) return null;
-  return truncate(printable(entry.text.replace(/^put /u, "")), NAME_COLUMNS);
+  const name =
+    NAMES.get(entry) ?? truncate(printable(entry.text.replace(/^put /u, "")), NAME_COLUMNS);
+  NAMES.set(entry, name);
+  return name;
 }
 
 /** The latest entries of a node's log. */

@@ -16,15 +16,16 @@ export function logTable(nodes: readonly SceneNode[], columns: number, paint: Pa
       span: entryCell(entry),
     })),
   );
-  const table = Array.from(
-    Map.groupBy(cells, ({ index }) => index),
-    ([index, column]) => {
-      const widths = column.map(({ span }) => widthOfSpans([span]));
-      return { index, column, width: 1 + Math.max(2, String(index).length, ...widths) };
-    },
-  ).toSorted((one, other) => one.index - other.index);
-  let excess = table.reduce((sum, { width }) => sum + width, NAME_COLUMNS - columns);
-  while (excess > 0) excess -= table.shift()?.width ?? excess;
+  const byIndex = [...Map.groupBy(cells, ({ index }) => index)];
+  const table = [];
+  let spare = columns - NAME_COLUMNS;
+  for (const [index, column] of byIndex.toSorted(([one], [other]) => other - one)) {
+    const widths = column.map(({ span }) => widthOfSpans([span]));
+    const width = 1 + Math.max(2, String(index).length, ...widths);
+    spare -= width;
+    if (spare < 0) break;
+    table.unshift({ index, column, width });
+  }
   canvas.write({ x: 1, y: 0 }, "index", "dim");
   for (const [at, { id, role }] of nodes.entries()) {
     canvas.write(

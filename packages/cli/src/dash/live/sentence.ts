@@ -28,10 +28,10 @@ export function sentenceOf(view: ClusterView, activity: Activity): string {
   // What a leader has done is no longer the news once it has died or has been deposed.
   const stillLeads = ({ nodeId, term }: LiveEvent): boolean =>
     running.some(({ id, status }) => id === nodeId && (status?.currentTerm ?? 0) <= term);
-  const win = events.findLast((event) => isTurn(event, "won") && stillLeads(event));
+  const win = events.findLast((event) => isTurn(event, "won"));
   const write = latestWrite(activity);
   const news = [
-    ...(win === undefined ? [] : [electionNews(win, events, view)]),
+    ...(win === undefined || !stillLeads(win) ? [] : [electionNews(win, events, view)]),
     ...(write !== null && stillLeads(write.proposal) ? [writeNews(write, view)] : []),
     ...(leaders.length === 0 ? [] : repairNews(view, activity)),
   ].filter(isFresh);
