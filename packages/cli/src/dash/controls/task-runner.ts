@@ -1,3 +1,4 @@
+import { RequestError } from "@quorate/client/lib";
 import { parseAssignment, runFault } from "./actions.ts";
 import type { LocalActions } from "../../dash-state/local-actions.ts";
 import type { DashInput } from "../../dash-state/store.ts";
@@ -94,7 +95,9 @@ export class TaskRunner {
       this.#addToFeed(`made ${nodeId} time out`);
       this.#showStatus({ severity: "good", text: `made ${nodeId} time out` });
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const why = error instanceof Error ? error.message : String(error);
+      const isUnreachable = error instanceof RequestError && error.code === "unreachable";
+      const text = isUnreachable ? `${nodeId} does not reply yet; press o again` : why;
       this.#showStatus({ severity: "warning", text });
     }
   }

@@ -1,5 +1,5 @@
 import type { Paint, Tone } from "../text/paint.ts";
-import { Canvas, cellAt, cellsOf, type Point } from "./canvas.ts";
+import { Canvas, cellAt, cellsOf, type Point, type Rect } from "./canvas.ts";
 import { type Layout, layOut } from "./layout.ts";
 import { drawLinks, labelLinks } from "./links.ts";
 import { drawClient, drawNode, shorten } from "./node-box.ts";
@@ -39,11 +39,17 @@ export function diagramLines(
   const arrows = scene.messages.flatMap((message) => arrowFor(message, layout));
   for (const { path } of arrows) drawPath(canvas, path, "dotted", "frame");
   const taken = arrows.flatMap(({ path }) => path.map(cellAt));
+  if (scene.isMoving === true && layout.client !== null) taken.push(...cellsAround(layout.client));
   // Labels come before the tips, which move and would push them around.
   for (const arrow of arrows) labelArrow(canvas, arrow, taken);
   for (const arrow of arrows) drawArrow(canvas, arrow);
   labelLinks(canvas, lines);
   return canvas.lines(paint);
+}
+
+/** A label just above or below the client would seem to be the client's. */
+function cellsAround({ x, y, width }: Rect): Point[] {
+  return [y - 1, y + 1].map((row) => ({ x: x + Math.floor(width / 2), y: row }));
 }
 
 /** Draws a heading above each side of a partition, and a wall between the sides. */

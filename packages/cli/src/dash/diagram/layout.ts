@@ -37,6 +37,8 @@ const RING_ASPECT_MAX = 4.2;
 const ROOMY_ROWS = 22;
 /** Boxes shrink by up to this many sizes, if then no link passes behind a third node. */
 const SHRINKS_MAX = 2;
+/** Rows between two boxes in which a message can be seen to travel. */
+const FLIGHT_ROWS = 4;
 const CLIENT_WIDTH = 10;
 const CURVE_SAMPLES = 240;
 
@@ -154,7 +156,10 @@ function weightOf({ ids }: Group): number {
 function ringIn(area: Rect, count: number, box: BoxSize, isWide: boolean): Rect[] | null {
   if (area.width < box.width || area.height < box.height) return null;
   // A few nodes look lost at the edges of a large area.
-  const height = Math.min(area.height, Math.max(2, count) * (box.height + box.gap.y));
+  const height = Math.min(
+    area.height,
+    Math.max(2, count) * (box.height + (isWide ? FLIGHT_ROWS : box.gap.y)),
+  );
   const round = Math.min(area.width, Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)));
   let fallback: Rect[] | null = null;
   for (const width of isWide ? [Math.min(area.width, 4 * box.width)] : [round, area.width]) {

@@ -15,6 +15,8 @@ const NAMES = new WeakMap<DescribedEntry, string>();
 /** A write's short name, such as `x=1`. Null for bookkeeping, or if its content is not known yet. */
 export function nameOf(entry: DescribedEntry | undefined): string | null {
   if (entry === undefined || isBookkeeping(entry)) return null;
+  // Every log begins with its members, and the diagram shows them anyway.
+  if (entry.kind === "members" || entry.kind === "joint") return null;
   const name =
     NAMES.get(entry) ?? truncate(printable(entry.text.replace(/^put /u, "")), NAME_COLUMNS);
   NAMES.set(entry, name);
