@@ -57,10 +57,10 @@ export function logLines(nodes: readonly NodePicture[]): string[] {
     if (`${heads[0]} ${column[0]}${tails[0]}`.length > COLUMNS_MAX) break;
     tails = tails.map((tail, at) => `${column[at]}${tail}`);
   }
-  return heads.map((head, at) => {
+  return heads.map((name, at) => {
     const last = nodes[at - 1]?.entries.at(-1);
     const isOutOfSight = last !== undefined && tails[at]?.trim() === "";
-    return `${head} ${isOutOfSight ? ` its log ends at entry ${last.index}` : tails[at]}`.trimEnd();
+    return `${name} ${isOutOfSight ? ` its log ends at entry ${last.index}` : tails[at]}`.trimEnd();
   });
 }
 

@@ -64,8 +64,9 @@ test("graphs come with a load, and go with it", () => {
 test("the new leader's victory stays in view, whatever follows it", () => {
   const { cluster, press } = afterFailover();
   cluster.events("n4", [eventOf(2, "won", { kind: "electionWon", term: 8 })]);
-  for (let at = 3; at < 30; at += 1)
+  for (let at = 3; at < 30; at += 1) {
     cluster.events("n4", [eventOf(at, `event ${at}`, { term: 8 })]);
+  }
   for (const size of SIZES) {
     const lines = frameLines(press(), size, { colours: "none", ascii: false });
     assert.match(lines.join("\n"), /n4 +won[^]*event 29/u);

@@ -25,8 +25,9 @@ export class EntryReader {
     const { report, entries } = this.#dashboard.cluster;
     const status = leaderStatus(report);
     // Reading a protected log needs a permission and is audited, so the user must ask for it.
-    if (report.leader === null || status === null || status.security?.isAuthEnabled === true)
+    if (report.leader === null || status === null || status.security?.isAuthEnabled === true) {
       return;
+    }
     const count = unknownEntries(entries, status);
     if (count === 0 || this.#nowMs() < this.#nextReadMs) return;
     // Under a heavy load, single entries are not drawn.

@@ -152,8 +152,9 @@ async function lookUpKeys(
 ): Promise<ShownKey[]> {
   const limit = Math.min(KEYS_MAX, rowOfKey(before, ui.selectedKey) + 1 + ROWS);
   let listed = await listKeys(client, ui, endpoint, limit);
-  if (listed.length > limit && limit < KEYS_MAX)
+  if (listed.length > limit && limit < KEYS_MAX) {
     listed = await listKeys(client, ui, endpoint, KEYS_MAX);
+  }
   const row = rowOfKey(listed, ui.selectedKey);
   const keys: ShownKey[] = [];
   let fetchedBytes = 0;
