@@ -46,7 +46,7 @@ export function messageStep(
   if (clause === null) return [];
   const drawn = { from, to, label: labelOf(message), verdict: verdictOf(message) };
   if (receipt !== null) return [{ sentence: `${clause}.`, message: drawn }];
-  const isMissed = coverage.covers(to, atMs, atMs + coverage.travelMs + LOST_AFTER_MS);
+  const isMissed = coverage.coversArrival(to, atMs);
   let fate = `; no trace shows whether it arrives`;
   if (isMissed) fate = `, but ${whyMissed(drawn, cuts)}`;
   else if (isPeerDown) fate = `, although it has lost its connection to ${to}`;
