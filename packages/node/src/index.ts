@@ -41,7 +41,7 @@ export type {
   SnapshotWork,
   TransferOutcome,
 } from "./driver/driver-outcomes.ts";
-export type { RaftDriverOptions } from "./driver/raft-driver.ts";
+export type { RaftDriverOptions } from "./driver/driver-options.ts";
 export { RaftDriver } from "./driver/raft-driver.ts";
 export type { QuorateServer, ServerDependencies } from "./server/server.ts";
 export { startServer } from "./server/server.ts";

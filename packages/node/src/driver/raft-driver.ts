@@ -2,9 +2,6 @@ import type { LogEntry, LogIndex, NodeId, Origin, RaftMessage, TermRun } from "@
 import { decodeConfiguration, encodeConfiguration } from "@quorate/wire";
 import { checkPassedBytes } from "../ports/passed-bytes.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Random } from "../ports/random.ts";
-import type { SnapshotStore } from "../ports/snapshot-store.ts";
-import type { StateMachine } from "../ports/state-machine.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 import type {
@@ -13,10 +10,8 @@ import type {
   DeferredEnvelope,
   ExpiryResult,
   LiveView,
-  Observer,
   Output,
   PersistBatch,
-  RaftConfig,
   RaftView,
 } from "../raft/index.ts";
 import { addWaiting, assert, ContradictionError, RaftCore } from "../raft/index.ts";
@@ -28,6 +23,7 @@ import type {
   SnapshotStatus,
   TransferOutcome,
 } from "./driver-outcomes.ts";
+import type { RaftDriverOptions } from "./driver-options.ts";
 import { DriverSnapshots } from "./driver-snapshots.ts";
 import { EntryApplier } from "./entry-applier.ts";
 import { createLease, type LeaderLease } from "./leader-lease.ts";
@@ -35,47 +31,13 @@ import { PendingProposals } from "./pending-proposals.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { PendingTransfers } from "./pending-transfers.ts";
 import { SlowLinks } from "./slow-links.ts";
-import type { SnapshotRoom } from "./snapshot-room.ts";
 import { CHUNK_MAX_BYTES } from "./snapshot-transfer.ts";
 import { TickSource } from "./tick-source.ts";
 
 /** Interval at which a stopping driver checks whether its disk is stuck. */
 const STOP_POLL_MS = 20;
 
-export type CreateCore = (...given: ConstructorParameters<typeof RaftCore>) => RaftCore;
-
-export interface RaftDriverOptions<Result> {
-  readonly config: RaftConfig;
-  /** Duration of one tick of `config`. */
-  readonly tickIntervalMs: number;
-  /** The owner opens and closes it, and terminates the process if it fails. */
-  readonly storage: Storage;
-  /** Started by the driver, closed by the owner. */
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Initially empty. Its state is rebuilt from the stored snapshot and the committed entries. */
-  readonly stateMachine: StateMachine<Result>;
-  /** Whether the state machine has already loaded the stored snapshot. Default: false. */
-  readonly isRestored?: boolean;
-  /** Opened with `storage`. */
-  readonly snapshots: SnapshotStore;
-  /** Absent: every snapshot is assumed to fit. */
-  readonly room?: SnapshotRoom | undefined;
-  /** Bytes of applied entries that trigger a snapshot (Raft §7). */
-  readonly snapshotLogBytes: number;
-  /** Rate limit for sending snapshots, for all followers together. */
-  readonly snapshotSendBytesPerSecond: number;
-  /** Maximum bytes of a snapshot per message. Default: {@link CHUNK_MAX_BYTES}. */
-  readonly snapshotChunkMaxBytes?: number;
-  readonly observer: DriverObserver<Result>;
-  /** Is told the core's reasons as it decides. */
-  readonly coreObserver?: Observer;
-  /** The leader contradicts committed entries: halt the driver. Default: the error is thrown. */
-  readonly onContradicted?: (error: ContradictionError) => void;
-  /** Creates the core. Overridden for tracing, and by checkers that inspect it. */
-  readonly createCore?: CreateCore;
-}
+export type { CreateCore } from "./driver-options.ts";
 
 /**
  * Connects a core to its ports. Inputs are passed to the core immediately. Its output is processed

@@ -77,10 +77,7 @@ export function statusOf(node: Parts, measured: Measured): NodeStatus {
     members: memberStatuses(node, view),
     peers: peerStatuses(node, view, snapshots),
     electionTimerLeft: electionTimerLeft(view),
-    electionTimerMs:
-      config.slow === true && view.role !== "leader"
-        ? view.electionTimeoutTicks * config.tickIntervalMs
-        : null,
+    electionTimerMs: electionTimerMs(node, view),
     configurationIndex: view.configurationIndex,
     snapshotIndex: snapshots.index,
     snapshotBytes: snapshots.bytes,
@@ -192,6 +189,12 @@ const UNKNOWN_REPLICATION = {
   snapshotBytes: null,
   catchUpRounds: null,
 } as const;
+
+/** It changes with every heartbeat, so an ordinary cluster spares its subscribers. */
+function electionTimerMs({ config }: Parts, view: RaftView): number | null {
+  if (config.slow !== true || view.role === "leader") return null;
+  return view.electionTimeoutTicks * config.tickIntervalMs;
+}
 
 function electionTimerLeft(view: RaftView): number | null {
   if (view.role === "leader") return null;

@@ -93,6 +93,9 @@ test("ExpireTimer: needs --allow-faults, starts a campaign, and is refused by a 
       await node.expireTimer();
       await leaderOf([server]);
     }
-    await assert.rejects(node.expireTimer(), refusedAs(allowFaults ? "invalid" : "faultsNotAllowed"));
+    await assert.rejects(
+      node.expireTimer(),
+      refusedAs(allowFaults ? "invalid" : "faultsNotAllowed"),
+    );
   }
 });

@@ -1,0 +1,44 @@
+import type { Clock } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
+import type { SnapshotStore } from "../ports/snapshot-store.ts";
+import type { StateMachine } from "../ports/state-machine.ts";
+import type { Storage } from "../ports/storage.ts";
+import type { Transport } from "../ports/transport.ts";
+import type { ContradictionError, Observer, RaftConfig, RaftCore } from "../raft/index.ts";
+import type { DriverObserver } from "./driver-outcomes.ts";
+import type { SnapshotRoom } from "./snapshot-room.ts";
+
+export type CreateCore = (...given: ConstructorParameters<typeof RaftCore>) => RaftCore;
+
+export interface RaftDriverOptions<Result> {
+  readonly config: RaftConfig;
+  /** Duration of one tick of `config`. */
+  readonly tickIntervalMs: number;
+  /** The owner opens and closes it, and terminates the process if it fails. */
+  readonly storage: Storage;
+  /** Started by the driver, closed by the owner. */
+  readonly transport: Transport;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Initially empty. Its state is rebuilt from the stored snapshot and the committed entries. */
+  readonly stateMachine: StateMachine<Result>;
+  /** Whether the state machine has already loaded the stored snapshot. Default: false. */
+  readonly isRestored?: boolean;
+  /** Opened with `storage`. */
+  readonly snapshots: SnapshotStore;
+  /** Absent: every snapshot is assumed to fit. */
+  readonly room?: SnapshotRoom | undefined;
+  /** Bytes of applied entries that trigger a snapshot (Raft §7). */
+  readonly snapshotLogBytes: number;
+  /** Rate limit for sending snapshots, for all followers together. */
+  readonly snapshotSendBytesPerSecond: number;
+  /** Maximum bytes of a snapshot per message. Default: `CHUNK_MAX_BYTES`. */
+  readonly snapshotChunkMaxBytes?: number;
+  readonly observer: DriverObserver<Result>;
+  /** Is told the core's reasons as it decides. */
+  readonly coreObserver?: Observer;
+  /** The leader contradicts committed entries: halt the driver. Default: the error is thrown. */
+  readonly onContradicted?: (error: ContradictionError) => void;
+  /** Creates the core. Overridden for tracing, and by checkers that inspect it. */
+  readonly createCore?: CreateCore;
+}
