@@ -26,7 +26,7 @@ for (const [title, isSlow, ofClient, ofCall, seconds] of [
     node.hello = isSlow ? { isSlow } : {};
     node.react = () => "silence";
     const platform = steppedPlatform(100);
-    const { nowMs } = platform.stack;
+    const nowMs = (): number => platform.stack.nowMs();
     await using client = new QuorateClient({ endpoints: [node.address], ...ofClient }, platform);
     for (const round of ["first", "second"]) {
       const beganMs = nowMs();

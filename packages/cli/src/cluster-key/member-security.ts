@@ -41,8 +41,9 @@ export async function askMembers(
       return { id, security, problem: security === null ? problemOf(answer) : null };
     });
     const isSlow = nodes.some(({ answer }) => hasTimedOut(answer));
-    if ((!isSlow && isDone(members)) || performance.now() >= beganMs + options.timeoutMs)
+    if ((!isSlow && isDone(members)) || performance.now() >= beganMs + options.timeoutMs) {
       return members;
+    }
     await delay(POLL_MS);
   }
 }

@@ -4,15 +4,16 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { QuorateClient } from "@quorate/client/lib";
+import { realTimeMs } from "@quorate/testkit/real-time";
 import { isSlow, SLOW } from "@quorate/wire";
 import { LocalQuorate } from "./local-quorate.ts";
 
 test("up --slow: messages travel, and a killed leader is noticed by its silence alone", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const tookMs = async (...args: string[]): Promise<number> => {
-    const beganMs = performance.now();
+    const beganMs = realTimeMs();
     await quorate.succeed(...args);
-    return performance.now() - beganMs;
+    return realTimeMs() - beganMs;
   };
   await quorate.up("--slow");
   await quorate.succeed("heal");

@@ -37,8 +37,9 @@ export class NodeLives {
   }
 
   async caughtUp(leaderWaitMs: number): Promise<void> {
-    if (this.server !== null)
+    if (this.server !== null) {
       return await this.server.caughtUp(pacedMs(leaderWaitMs, this.server.isSlow));
+    }
     throw this.#failure ?? new Error("this node is sealed for a recovery that has not finished");
   }
 
