@@ -74,14 +74,8 @@ function groupsOf(order: readonly Ordered[], all: readonly Told[]): Group[] {
       // Without its sender's trace, any earlier step may be the cause of a message.
       const cause =
         fact.kind === "receive" ? (sentAfter.get(ordered.partner) ?? groups.length - 1) : 0;
-      let at = groups.findLastIndex(({ members }) => members[0].alike?.kind === told.alike?.kind);
-      const members = groups[at]?.members ?? [];
-      const isRetry = members.some(({ alike }) => alike?.nodeId === told.alike?.nodeId);
-      const isTooEarly = at < Math.max(cause, isChange ? place.acted : place.changed);
-      if (told.isImplied === true) at = place.acted;
-      else if (told.alike === undefined || isRetry || isTooEarly) {
-        at = groups.push({ members: [told], changes: [] }) - 1;
-      } else groups[at]?.members.push(told);
+      const earliest = Math.max(cause, isChange ? place.acted : place.changed);
+      const at = told.isImplied === true ? place.acted : join(groups, told, earliest);
       place.acted = Math.max(place.acted, at);
       if (!isChange) continue;
       groups[at]?.changes.push(told);
@@ -89,4 +83,16 @@ function groupsOf(order: readonly Ordered[], all: readonly Told[]): Group[] {
     }
   }
   return groups;
+}
+
+/** Adds `told` to a group from `earliest` on, or to a new one, and returns that group's index. */
+function join(groups: Group[], told: Told, earliest: number): number {
+  const at = groups.findLastIndex(({ members }) => members[0].alike?.kind === told.alike?.kind);
+  const members: Told[] = groups[at]?.members ?? [];
+  const isRetry = members.some(({ alike }) => alike?.nodeId === told.alike?.nodeId);
+  if (told.alike === undefined || isRetry || at < earliest) {
+    return groups.push({ members: [told], changes: [] }) - 1;
+  }
+  members.push(told);
+  return at;
 }

@@ -36,7 +36,7 @@ export function withFoldedPreVotes(order: readonly Ordered[], all: readonly Told
     return round;
   };
   for (const ordered of order) {
-    const { nodeId, before, after } = ordered.event;
+    const { nodeId, before } = ordered.event;
     const [told, passage] = [toldAt.get(ordered), passageOf(ordered)];
     sentIn.set(ordered, current.get(nodeId));
     if (told === undefined) continue;
@@ -52,26 +52,32 @@ export function withFoldedPreVotes(order: readonly Ordered[], all: readonly Told
         round = open(from, `${from} asks for pre-votes in term ${message.term}.`, told);
       }
       round.requests.set(to, told);
-    } else if (passage?.message.type === "PreVoteReply") {
-      const { from, to, message, receipt } = passage;
-      const round = current.get(to);
-      const isAwaited =
-        receipt === null
-          ? round?.last.step.nodeId !== to
-          : before.role === "preCandidate" && message.preVoteTerm === before.term + 1;
-      if (round !== undefined && isAwaited) {
-        round.replies.set(from, message.voteGranted ? AGREES : refusalOf(passage, message, ""));
-        round.last = told;
-      } else if (before.term < after.term) continue;
-    } else {
-      const round = ordered.event.fact.kind === "turn" ? current.get(nodeId) : undefined;
-      if (round === undefined || !givesUp(ordered)) continue;
-      round.last = told;
-    }
+    } else if (!takeResult(current, told)) continue;
     toldAt.delete(ordered);
   }
   for (const round of rounds) toldAt.set(round.last.ordered, stepOf(round));
   return order.flatMap((ordered) => toldAt.get(ordered) ?? []);
+}
+
+/** Adds a reply or the end of a campaign to its round. False if `told` stays a step of its own. */
+function takeResult(current: ReadonlyMap<NodeId, Round>, told: Told): boolean {
+  const { nodeId, before, after } = told.ordered.event;
+  const passage = passageOf(told.ordered);
+  const round = current.get(passage?.to ?? nodeId);
+  if (passage === null) {
+    if (round === undefined || !givesUp(told.ordered)) return false;
+  } else {
+    const { from, to, message, receipt } = passage;
+    if (message.type !== "PreVoteReply") return false;
+    const isAwaited =
+      receipt === null
+        ? round?.last.step.nodeId !== to
+        : before.role === "preCandidate" && message.preVoteTerm === before.term + 1;
+    if (round === undefined || !isAwaited) return before.term === after.term;
+    round.replies.set(from, message.voteGranted ? AGREES : refusalOf(passage, message, ""));
+  }
+  round.last = told;
+  return true;
 }
 
 function givesUp({ event: { before, after } }: Ordered): boolean {

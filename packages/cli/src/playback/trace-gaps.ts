@@ -12,8 +12,6 @@ const LOST_AFTER_MS = 100;
 
 /** Tells whose traces cover an episode. */
 export class Coverage {
-  /** How long the quickest message took: next to nothing, except on a slow cluster. */
-  readonly travelMs: number;
   readonly #traces: Traces;
   readonly #kind: Episode["kind"];
   readonly #order: readonly Ordered[];
@@ -28,13 +26,6 @@ export class Coverage {
     this.#traces = traces;
     this.#kind = kind;
     this.#order = order;
-    const trips = order.flatMap(({ event, partner, atMs }) =>
-      event.fact.kind === "receive" && partner !== null ? atMs - partner.atMs : [],
-    );
-    this.travelMs = Math.max(
-      0,
-      trips.reduce((a, b) => Math.min(a, b), trips[0] ?? 0),
-    );
     this.#shifts = shifts;
   }
 

@@ -148,7 +148,8 @@ test("the report draws a bounded number of elections and one write, with all tex
 
 test("u unfolds a replay and folds it again at the same step, also on the sequence page", async () => {
   const { episodes } = await replayOf(failoverRecording());
-  const election = episodes.elections.at(-1) ?? assert.fail("no election");
+  const election = await episodes.find("election", Infinity);
+  if (typeof election === "string") assert.fail(election);
   const { after, dashboard } = withEpisodes([{ ...election, atMs: ELECTION.atMs }]);
   const sentence = () => dashboard.ui.playback?.episode.steps[dashboard.ui.playback.step]?.sentence;
   const count = election.steps.length;
