@@ -23,7 +23,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "outages-are-charged-to-leases",
     file: "packages/node/src/service/writes/outages.ts",
-    find: "if (downMs <= OUTAGE_MIN_MS) return false;",
+    find: "if (downMs <= this.#minMs) return false;",
     replace: "if (downMs <= Infinity) return false;",
     test: OUTAGES,
   },
