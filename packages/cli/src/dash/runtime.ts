@@ -133,8 +133,9 @@ export class DashRuntime {
 
   /** On a slow cluster, a session's own entries would delay the write and crowd it out of sight. */
   async #write(key: string, value: string): Promise<StatusMessage> {
-    if (!this.#traces.isFollowing)
+    if (!this.#traces.isFollowing) {
       return await writeKey(this.#requests.get(), key, value, this.#closed.signal);
+    }
     const endpoints = [...this.#requests.endpoints];
     await using client = connect({ endpoints, clientName: "quorate-dash", sessions: false });
     return await writeKey(client, key, value, this.#closed.signal);

@@ -194,8 +194,9 @@ test("live view: in random runs, every arrow was sent, and every screen fits", a
         ascii: step % 2 === 0,
       });
       assert.equal(lines.length, size.rows);
-      for (const line of lines)
+      for (const line of lines) {
         assert.ok(paintedWidthOf(line) <= size.columns && !line.includes("\u001B"), line);
+      }
     }
   }
 });

@@ -28,8 +28,9 @@ export function isFaultAction(action: KeyAction): action is FaultAction {
 /** Why the keys that change the cluster are disabled, or null if they are enabled. */
 export function changesRefused(permissions: Permissions): string | null {
   if (permissions.isReplay === true) return "this is a recording, so nothing can be changed";
-  if (permissions.isGuided === true)
+  if (permissions.isGuided === true) {
     return "the cluster is yours when the tour ends; Enter continues it";
+  }
   if (permissions.isFrozen) return "the screen is frozen; press space to return to the live view";
   return permissions.readOnly ? "this dashboard is read-only" : null;
 }

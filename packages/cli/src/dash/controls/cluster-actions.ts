@@ -52,8 +52,9 @@ export function planCommand(action: ClusterAction, situation: Situation): Plan {
 /** No confirmation: a split vote needs two timeouts within the flight of one message. */
 function planTimeOut({ id, address, status, local }: NodeRow): Plan {
   // A node that has just been started may reply before its status arrives.
-  if (status === null || (local !== null && local.state !== "running"))
+  if (status === null || (local !== null && local.state !== "running")) {
     return refuse(`${id} is not running, so it cannot time out`);
+  }
   if (!isSlow(status)) return refuse("this key needs a slow cluster; try: quorate up --slow");
   return { kind: "run", task: { kind: "timeOut", nodeId: id, address } };
 }

@@ -108,14 +108,18 @@ function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene)
   };
   if (!scene.hasClient) return layout;
   if (scene.isMoving === true) {
-    const message = scene.messages.find(({ from, to }) => from === null || to === null);
-    const id = message?.from ?? message?.to ?? "";
-    const region = regions[groups.findIndex(({ ids }) => ids.includes(id))] ?? area;
+    const region = regions[groups.findIndex((group) => servesClient(group, scene))] ?? area;
     return { ...layout, client: clientAmong(region, [...boxes.values()]) };
   }
   const leader = boxes.get(scene.nodes.find(({ role }) => role === "leader")?.id ?? "");
   const client = clientIn(area, [...boxes.values()], leader, box);
   return client === null ? null : { ...layout, client };
+}
+
+function servesClient({ ids }: Group, { messages }: Scene): boolean {
+  return messages.some(
+    ({ from, to }) => (from === null || to === null) && ids.includes(from ?? to ?? ""),
+  );
 }
 
 /** The free place that is nearest to the middle, from where every node of a ring is in sight. */

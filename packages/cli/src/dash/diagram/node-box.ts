@@ -52,8 +52,9 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   const edge = tone === "plain" ? (node.isFocus ? "accent" : "dim") : tone;
   drawFrame(canvas, rect, frame, edge);
   drawTitle(canvas, node, rect);
-  if (node.workings !== undefined && rect.height > 3)
+  if (node.workings !== undefined && rect.height > 3) {
     return drawWorkings(canvas, node, node.workings, rect);
+  }
   const margin = rect.width >= 18 ? 2 : 1;
   const width = rect.width - 2 * margin;
   const body = bodyOf(node, width, rect.height - 2);

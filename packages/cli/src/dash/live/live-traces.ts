@@ -102,8 +102,9 @@ export class LiveTraces {
       if (!(error instanceof RequestError)) node.trace = new LiveTrace(status.nodeId);
       const why = error instanceof Error ? error.message : String(error);
       // The first failure may be that of a node that has just been killed.
-      if (isRetry)
+      if (isRetry) {
         node.problem = `${status.nodeId}'s messages are missing: cannot read its trace: ${why}`;
+      }
       node.nextReadMs = this.#nowMs() + RETRY_MS;
     }
   }

@@ -127,11 +127,13 @@ function namesOf(
   const { message } = send.fact;
   if (message.type === "AppendEntries") {
     const name = writesIn(message, send.nodeId, view, activity).at(-1);
-    if (name !== undefined)
+    if (name !== undefined) {
       return { label: `AppendEntries ${name}`, shortLabel: name, isRoutine: false };
+    }
     const committed = newlyCommitted(send, message.leaderCommit, activity);
-    if (committed !== null)
+    if (committed !== null) {
       return { label: `commit ${committed}`, shortLabel: "commit", isRoutine: false };
+    }
     return message.lastIndex === message.prevLogIndex
       ? { label: "heartbeat", isRoutine: true }
       : { label: "AppendEntries", shortLabel: "Append", isRoutine: true };

@@ -102,8 +102,9 @@ function election(term: number, events: readonly LiveEvent[], { report }: Cluste
     ...Array.from(tallies, ([id, its]) => `${they(idsOf(its), "votes", "vote")} for ${id}`),
     ...(winner === undefined ? refusalClauses(refusals) : []),
   ];
-  if (winner !== undefined)
+  if (winner !== undefined) {
     return `${clauses.join("; ")}; ${winner} has a majority and is the leader.`;
+  }
   const isShort =
     replies.length > 0 &&
     [[], ...tallies.values()].every((its) => idsOf(its).length + 1 < report.quorum);
@@ -144,8 +145,9 @@ function repairNews(view: ClusterView, activity: Activity): News[] {
   return activity.events.flatMap(({ nodeId, fact, before, after, overwrites = false, atMs }) => {
     if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return [];
     const { peer, message } = fact;
-    if (!overwrites && before.lastIndex >= Math.min(after.lastIndex, message.leaderCommit))
+    if (!overwrites && before.lastIndex >= Math.min(after.lastIndex, message.leaderCommit)) {
       return [];
+    }
     const names = writesIn(message, peer, view, activity).slice(-3);
     const including = names.length === 0 ? "" : `, including ${listed(names)}`;
     const text = overwrites
@@ -165,8 +167,9 @@ function routine(
   if (running.length < report.quorum) {
     return `A majority is ${report.quorum} nodes, and with ${running.length} running, nobody is elected and nothing is committed.`;
   }
-  if (ids.length > 1)
+  if (ids.length > 1) {
     return `${listed(ids)} each act as the leader, but only the one in the latest term can commit.`;
+  }
   if (leader === undefined) {
     return "No leader sends heartbeats, so the election timers run down: the first node to reach zero will ask for votes.";
   }
