@@ -12,6 +12,10 @@ const CALLS: Record<string, (client: QuorateClient, options: RequestOptions) => 
     "put with a TTL": (client, options) => client.put("k", "v", { ...options, ttlMs: 5000 }),
     "put in a namespace": (client, options) => client.namespace("a/").put("k", "v", options),
     grantLease: (client, options) => client.grantLease(5000, options),
+    update: (client, options) => client.json().update("k", () => "v", options),
+    transact: (client, options) => client.transact((tx) => tx.get("k"), options),
+    mirror: (client, options) => client.mirror("k", options),
+    register: (client, options) => client.register("k", "v", options),
     revert: (client, options) => client.revert("k", { ...options, toRevision: 1 }),
   };
 

@@ -7,7 +7,9 @@ import {
   listenerOption,
   PassedOptions,
   wholeNumber,
+  type RequestLimits,
 } from "../arguments/options-argument.ts";
+import { optionsOf } from "../store/call-scope.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { printedAs } from "../runtime/printable.ts";
@@ -59,7 +61,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
   readonly #parts: LockParts;
   readonly #keys: Keys;
   readonly #includes: (id: string) => boolean;
-  readonly #timeoutMs: number;
+  readonly #limits: RequestLimits;
   readonly #table: MirrorTable<Value>;
   readonly #upkeep: Upkeep<MirrorState>;
   readonly #age: MirrorAge;
@@ -78,19 +80,18 @@ export class LiveMirror<Value> implements Mirror<Value> {
   ) {
     const range = keysArgument(keys);
     const passed = new PassedOptions(options, MIRROR_OPTIONS, MIRROR_MISREADINGS);
-    const { timeoutMs, signal } = parts.calls.limitsOf(passed);
+    this.#limits = parts.calls.limitsOf(passed);
     const [first, end] = [latin1Of(range.key), latin1Of(range.rangeEnd)];
     this.#parts = parts;
     // The caller may reuse its own object and buffers.
     this.#keys = keysOf(range);
     this.#includes = (id) =>
       end === "" ? id === first : id >= first && (end === NO_END || id < end);
-    this.#timeoutMs = timeoutMs;
     this.#table = new MirrorTable(decoderOption(passed, plain) as Decoder<Value>);
     this.#upkeep = new Upkeep<MirrorState>(parts.calls, {
       subject: "the mirror",
       failedState: "disconnected",
-      signal,
+      signal: this.#limits.signal,
       onStateChange: listenerOption(passed, "onStateChange"),
     });
     this.#age = new MirrorAge(parts.calls.context.platform, {
@@ -198,7 +199,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const { signal } = this.#upkeep;
     const { lineage } = calls.context.nodes;
     const began = momentOf(calls.context.platform);
-    const records = reads.range(this.#keys, { timeoutMs: this.#timeoutMs, signal });
+    const records = reads.range(this.#keys, optionsOf({ ...this.#limits, signal }));
     const rows = new Map<string, Row<Value>>();
     for await (const record of records) {
       rows.set(latin1Of(record.key), await this.#table.rowOf(record));

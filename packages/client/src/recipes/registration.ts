@@ -5,8 +5,13 @@ import { orRejected } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { REGISTER_MISREADINGS } from "../arguments/foreign-options.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
-import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
-import { limitsLeft } from "../store/call-scope.ts";
+import {
+  LIMIT_OPTIONS,
+  listenerOption,
+  PassedOptions,
+  type RequestLimits,
+} from "../arguments/options-argument.ts";
+import { limitsLeft, optionsOf } from "../store/call-scope.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -105,7 +110,7 @@ class LiveRegistration implements Registration {
   readonly #ttlMs: number;
   readonly #upkeep: Upkeep<RegistrationState>;
   /** What is left of the caller's timeout for the first registration. */
-  readonly #firstTimeoutMs: () => number;
+  readonly #firstLimits: () => RequestLimits;
   #wanted: { readonly value: Uint8Array; readonly version: number };
   #storedVersion = 0;
   #lease: Lease | null = null;
@@ -120,13 +125,12 @@ class LiveRegistration implements Registration {
   constructor(parts: LockParts, prefix: string, value: ByteSource, passed: PassedOptions) {
     const { stack, random } = parts.calls.context.platform;
     const limits = parts.calls.limitsOf(passed);
-    const left = limitsLeft(stack, limits);
     this.id = nameArgument("id", passed.get("id") ?? `${hexDigits(random)}${hexDigits(random)}`);
     this.key = `${prefix}${this.id}`;
     keyArgument(this.key);
     this.#parts = parts;
     this.#ttlMs = ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
-    this.#firstTimeoutMs = () => left().timeoutMs;
+    this.#firstLimits = limitsLeft(stack, limits);
     this.#wanted = { value: valueArgument(value), version: 1 };
     this.#upkeep = new Upkeep<RegistrationState>(parts.calls, {
       subject: `the registration of ${this.key}`,
@@ -273,9 +277,10 @@ class LiveRegistration implements Registration {
     }
   }
 
-  #limits(): { readonly timeoutMs: number; readonly signal: AbortSignal } {
+  #limits(): RequestOptions {
     const { hasStarted, signal } = this.#upkeep;
-    return { timeoutMs: hasStarted ? this.#parts.calls.timeoutMs : this.#firstTimeoutMs(), signal };
+    const limits = hasStarted ? { timeoutMs: this.#parts.calls.timeoutMs } : this.#firstLimits();
+    return optionsOf({ ...limits, signal });
   }
 }
 

@@ -1,8 +1,10 @@
 import type { StackTimer } from "@quorate/wire/net";
 import {
   LIMIT_OPTIONS,
+  limitsAfter,
   type PassedOptions,
   type RequestLimits,
+  timeoutOf,
 } from "../arguments/options-argument.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { storedKey } from "../namespace/namespace.ts";
@@ -92,8 +94,7 @@ export class RetriedCall {
 
   /** The limits for a request of the call. */
   left(): RequestLimits {
-    const timeoutMs = Math.max(1, Math.ceil(this.#deadlineMs() - this.#nowMs()));
-    return { timeoutMs, signal: this.#limits.signal };
+    return limitsAfter(this.#limits, this.#nowMs() - this.#timedFromMs());
   }
 
   /** Runs the application's function, unless the call ends first. */
@@ -196,7 +197,7 @@ export class RetriedCall {
       this.#losses > FREE_CONFLICTS ||
       conflicts > FREE_CONFLICTS + PRIORITY_LOSSES * size ||
       // A slow function is likely to lose every time, and its caller should learn that soon.
-      (this.#losses + 1) * this.#functionMs >= this.#limits.timeoutMs
+      (this.#losses + 1) * this.#functionMs >= timeoutOf(this.#limits)
     );
   }
 
@@ -220,14 +221,18 @@ export class RetriedCall {
   }
 
   #deadlineMs(): number {
+    return this.#timedFromMs() + timeoutOf(this.#limits);
+  }
+
+  #timedFromMs(): number {
     const place = this.#hasOwnTimeout ? null : this.#place;
     const movedMs = place?.queue.progressMs(place.deadlineTicket) ?? -Infinity;
-    return Math.max(this.#startMs, movedMs) + this.#limits.timeoutMs;
+    return Math.max(this.#startMs, movedMs);
   }
 
   /** Whether work that takes `durationMs` would reach into the reserve. */
   #isLate(durationMs: number): boolean {
-    const reserveMs = this.#limits.timeoutMs * RESERVE_FRACTION;
+    const reserveMs = timeoutOf(this.#limits) * RESERVE_FRACTION;
     return reserveMs < Infinity && this.#nowMs() + durationMs > this.#deadlineMs() - reserveMs;
   }
 
@@ -249,7 +254,7 @@ export class RetriedCall {
       isWaiting && this.#place !== null
         ? `, because it waited behind this client's other writes of ${quotedKey(this.#place.key)}${advice}`
         : "";
-    const message = `the transaction did not finish within ${this.#limits.timeoutMs} ms${where}`;
+    const message = `the transaction did not finish within ${timeoutOf(this.#limits)} ms${where}`;
     return new RequestError("timeout", "notApplied", { message });
   }
 
