@@ -2,9 +2,12 @@ import { AsyncLocalStorage } from "node:async_hooks";
 
 import type { SecurityOptions } from "@quorate/client/lib";
 import { pacedMs } from "@quorate/wire";
+import type { InitOptions } from "@quorate/wire/founding";
 
 /** The credentials of a command's connections. `credentials` is always set, or QUORATE_CREDENTIALS would apply. */
 export type ConnectionSettings = SecurityOptions & Required<Pick<SecurityOptions, "credentials">>;
+
+export type Timeout = Pick<InitOptions, "timeoutMs" | "extraMs">;
 
 interface Slot {
   settings: ConnectionSettings;
@@ -51,6 +54,12 @@ export function noteSlow(): void {
 /** A default time to wait for Raft: `usualMs`, or longer once the cluster is known to be slow. */
 export function paced(usualMs: number): number {
   return pacedMs(usualMs, (ofCommand.getStore() ?? latest).isSlow);
+}
+
+/** The timeout that the user gave, or else a default that grows if a node turns out to be slow. */
+export function pacedTimeout(givenMs: number | null, usualMs: number): Timeout {
+  if (givenMs !== null) return { timeoutMs: givenMs };
+  return { timeoutMs: usualMs, extraMs: () => paced(usualMs) - usualMs };
 }
 
 /** Warns once per command, however many clients and status queries it uses. */

@@ -17,6 +17,8 @@ import {
 export interface InitOptions extends Omit<NodeCaller, "timeoutMs">, Whereabouts {
   /** For the whole call. */
   readonly timeoutMs: number;
+  /** By how much the timeout has grown, now that the nodes have turned out to be slow. */
+  readonly extraMs?: (() => number) | undefined;
 }
 
 export interface InitResult {
@@ -56,7 +58,9 @@ export async function initCluster(options: InitOptions): Promise<InitResult> {
     } else {
       obstacle = step;
     }
-    if (stack.nowMs() >= deadlineMs) throw new InitError(failureOf(obstacle, isNew));
+    if (stack.nowMs() >= deadlineMs + (options.extraMs?.() ?? 0)) {
+      throw new InitError(failureOf(obstacle, isNew));
+    }
     await pause(caller);
   }
 }

@@ -128,9 +128,9 @@ class Restore {
     return signal?.aborted !== true && stack.nowMs() < this.#deadlineMs;
   }
 
-  #extendDeadline(extraMs = 0): void {
-    const { stack, timeoutMs } = this.#options;
-    this.#deadlineMs = stack.nowMs() + timeoutMs + extraMs;
+  #extendDeadline(loadMs = 0): void {
+    const { stack, timeoutMs, extraMs } = this.#options;
+    this.#deadlineMs = stack.nowMs() + timeoutMs + loadMs + (extraMs?.() ?? 0);
   }
 
   async #checkServing(leader: SurveyedNode): Promise<Obstacle | null> {

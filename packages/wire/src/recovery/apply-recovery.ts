@@ -169,12 +169,13 @@ class Recovery {
   }
 
   async #found(plan: RecoveryPlan, copy: NodeCopy, summary: BackupSummary): Promise<NodeStatus> {
-    const { wallMs, timeoutMs } = this.#options;
+    const { wallMs, timeoutMs, extraMs } = this.#options;
     const members = plan.survivors.map(({ name, address }) => ({ id: name, address }));
     try {
       const { leader } = await restoreCluster({
         ...this.#caller,
         timeoutMs,
+        extraMs,
         endpoints: members.map(({ address }) => address),
         members,
         ignoresInitialCluster: true,

@@ -1,4 +1,5 @@
 import type { NodeCaller } from "../founding/ask-node.ts";
+import type { InitOptions } from "../founding/init-cluster.ts";
 import { callerWithin, pause } from "../founding/init-steps.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { RecoveryErrorCode } from "./recovery-error.ts";
@@ -17,7 +18,7 @@ const SETTLE_MS: Partial<Record<RecoveryErrorCode, number>> = {
   hidden: 15_000,
 };
 
-export interface RecoveryTarget extends NodeCaller {
+export interface RecoveryTarget extends NodeCaller, Pick<InitOptions, "extraMs"> {
   readonly endpoints: readonly string[];
   /** The call fails after this long without progress. */
   readonly timeoutMs: number;
@@ -38,7 +39,10 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
     const outcome = assess(await surveyNodes(caller, endpoints));
     if (!(outcome instanceof RecoveryError)) return outcome;
     const settleMs = SETTLE_MS[outcome.code] ?? 0;
-    const waitMaxMs = Math.min(target.paced?.(settleMs) ?? settleMs, timeoutMs);
+    const waitMaxMs = Math.min(
+      target.paced?.(settleMs) ?? settleMs,
+      timeoutMs + (target.extraMs?.() ?? 0),
+    );
     if (stack.nowMs() - beganMs >= waitMaxMs) throw outcome;
     await pause(caller);
   }

@@ -17,7 +17,7 @@ import { addPastPointOptions, type PastPointFlags } from "../../input/past-point
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import { pacedTimeout } from "../../connection/connection-settings.ts";
 
 type Failures = Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>>;
 
@@ -42,7 +42,7 @@ empty cluster without anyone noticing.
 /** Nodes that were started a moment ago must come up, found the cluster and elect a leader. */
 const TIMEOUT_DEFAULT_MS = 30_000;
 
-type Job = Pick<InitOptions, "endpoints" | "members" | "timeoutMs"> & {
+type Job = Pick<InitOptions, "endpoints" | "members" | "timeoutMs" | "extraMs"> & {
   readonly clusterId: string | null;
 };
 
@@ -51,7 +51,7 @@ function jobOf(context: CommandContext): Job {
   return {
     endpoints,
     members: members?.map(({ name, address }) => ({ id: name, address })),
-    timeoutMs: context.options.givenTimeoutMs ?? paced(TIMEOUT_DEFAULT_MS),
+    ...pacedTimeout(context.options.givenTimeoutMs, TIMEOUT_DEFAULT_MS),
     clusterId,
   };
 }

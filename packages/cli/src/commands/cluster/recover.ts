@@ -15,7 +15,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import { paced, pacedTimeout, type Timeout } from "../../connection/connection-settings.ts";
 
 const DESCRIPTION =
   "Plans the recovery of a cluster that has lost its majority for good. Without flags it changes " +
@@ -76,7 +76,7 @@ function failureOf(error: RecoveryError, again: string): CommandError {
   return new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });
 }
 
-function recoveryTarget(target: Target, timeoutMs: number): RecoveryTarget {
+function recoveryTarget(target: Target, timeout: Timeout): RecoveryTarget {
   const hello = clientHello("quorate-recover", String(process.pid));
   // A survivor may be too far behind to know every member.
   const local = target.cluster?.file.nodes.map((node) => addressOf(node)) ?? [];
@@ -85,7 +85,7 @@ function recoveryTarget(target: Target, timeoutMs: number): RecoveryTarget {
     stack: systemStack,
     hello: { ...hello, clusterId: target.clusterId ?? null },
     endpoints: [...target.endpoints, ...local],
-    timeoutMs,
+    ...timeout,
     paced,
   };
 }
@@ -101,7 +101,7 @@ const STEP_TEXTS: Readonly<Record<RecoveryProgress["step"], string>> = {
 async function apply(
   context: CommandContext,
   target: Target,
-  timeoutMs: number,
+  timeout: Timeout,
   { apply: planId = "", lost = "", save: path }: RecoverFlags,
 ): Promise<void> {
   const line = new ProgressLine(context.stderr, context.options.quiet);
@@ -126,7 +126,7 @@ async function apply(
   };
   line.show(text);
   const result = await applyRecovery({
-    ...recoveryTarget(target, timeoutMs),
+    ...recoveryTarget(target, timeout),
     planId,
     lost: lost.split(/[,\s]+/u).filter((id) => id !== ""),
     wallMs: Date.now,
@@ -155,11 +155,11 @@ async function recover(context: CommandContext, flags: RecoverFlags): Promise<vo
     throw new CommandError("usage", "--lost and --save need --apply", { try: [PLAN_AGAIN] });
   }
   const target = resolveTarget(context);
-  const timeoutMs = context.options.givenTimeoutMs ?? paced(TIMEOUT_DEFAULT_MS);
+  const timeout = pacedTimeout(context.options.givenTimeoutMs, TIMEOUT_DEFAULT_MS);
   try {
-    if (flags.apply !== undefined) await apply(context, target, timeoutMs, flags);
-    else if (flags.cancel === true) await cancel(context, recoveryTarget(target, timeoutMs));
-    else await plan(context, recoveryTarget(target, timeoutMs));
+    if (flags.apply !== undefined) await apply(context, target, timeout, flags);
+    else if (flags.cancel === true) await cancel(context, recoveryTarget(target, timeout));
+    else await plan(context, recoveryTarget(target, timeout));
   } catch (error) {
     if (!(error instanceof RecoveryError)) throw error;
     const isPlanning = flags.apply === undefined && flags.cancel !== true;
