@@ -40,7 +40,7 @@ export function addAuthCommand({ program, act }: CommandLine): void {
     .summary("turn authentication on or off")
     .description("With authentication, every request needs a user whose roles allow it.")
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => auth.outputHelp()));
+    .helpCommand(false);
   auth
     .command("status")
     .summary("show whether authentication and TLS are required")

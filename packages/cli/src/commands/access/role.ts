@@ -77,7 +77,7 @@ export function addRoleCommand({ program, act }: CommandLine): void {
     .summary("manage roles, which hold permissions on keys")
     .description("A user may do whatever any of its roles allows, and nothing else.")
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => roles.outputHelp()));
+    .helpCommand(false);
   const withRole = (name: string, summary: string): Command =>
     roles
       .command(name)

@@ -179,7 +179,7 @@ export function addUserCommand(line: CommandLine): void {
       "A user logs in with a certificate or a password, and may do what its roles allow.",
     )
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => user.outputHelp()));
+    .helpCommand(false);
   const withUser = (name: string, summary: string): Command =>
     user.command(name).summary(summary).argument("<user>", "the user's name", userName);
   addAddCommands(user, line);

@@ -80,7 +80,7 @@ export function addSnapshotCommand({ program, act }: CommandLine): void {
     .summary("back up a running cluster, and check backups")
     .description("Saves the whole state of a running cluster as one verified file.")
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => snapshot.outputHelp()));
+    .helpCommand(false);
   snapshot
     .command("save")
     .summary("write a backup; an older file is replaced only once the new one is verified")

@@ -64,7 +64,7 @@ export function addDataCommand({ program, act }: CommandLine): void {
     .summary("examine the data directory of a stopped node")
     .description("Examines the data directory of a stopped node, without changing it.")
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => data.outputHelp()));
+    .helpCommand(false);
   const add = (job: Job, summary: string): unknown =>
     data
       .command(job)

@@ -145,7 +145,7 @@ export function addLeaseCommand({ program, act }: CommandLine): void {
     .summary("manage leases, which make keys expire")
     .description("A lease expires unless it is kept alive, and its keys are then deleted.")
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => lease.outputHelp()));
+    .helpCommand(false);
   const withLeaseId = (name: string, summary: string): Command =>
     lease.command(name).summary(summary).argument("<lease>", "lease id", leaseIdArgument);
   lease

@@ -168,7 +168,7 @@ export function addMemberCommand({ program, act }: CommandLine): void {
     .summary("list, add, promote, remove or replace members")
     .description("Changes the cluster's membership while it keeps serving clients.")
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => member.outputHelp()));
+    .helpCommand(false);
   member
     .command("list")
     .summary("list the members and their roles")

@@ -271,7 +271,7 @@ export function addBenchCommand({ program, act }: CommandLine): void {
     .summary("measure throughput and latency")
     .description("Measures a cluster's throughput and latency under load.")
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => bench.outputHelp()));
+    .helpCommand(false);
   const many = { conns: 16, clients: 256, total: 50_000 };
   addLoadOptions(bench.command("put").summary("write distinct keys"), many).action(
     (flags: KeyFlags) => act((context) => benchKeys(context, "put", 0, flags)),

@@ -123,7 +123,7 @@ export function addKeyCommand({ program, act }: CommandLine): void {
     .summary("create and rotate the cluster key")
     .description("The cluster key signs the certificates of the nodes and the users.")
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => key.outputHelp()));
+    .helpCommand(false);
   key
     .command("create")
     .summary("write a new cluster key; never overwrites a file")

@@ -158,7 +158,7 @@ export function addLabCommands({ program, act }: CommandLine): void {
       "Runs scenarios from the Raft paper on real nodes, narrates them, and checks each outcome.",
     )
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => lab.outputHelp()));
+    .helpCommand(false);
   lab
     .command("list")
     .summary("list the stories")
