@@ -31,7 +31,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   QUORATE_OUTPUT: "the same as `--output`",
   QUORATE_PASSWORD: "the password for `--user`, instead of a prompt",
   QUORATE_TIMEOUT: "the same as `--timeout`",
-  TERM: "`dumb` turns colours off",
+  TERM: "`dumb`, `vt100` and the like turn colours off",
   XDG_RUNTIME_DIR:
     "where `quorated` puts the lock of a data directory whose path is too long for a Unix socket",
   XDG_STATE_HOME:

@@ -1,11 +1,11 @@
 import type { DashOptions } from "./options.ts";
 import type { DrawingStyle } from "./screens/frame.ts";
-import { colourDepthOf } from "./text/paint.ts";
+import { allowsColours } from "../output/colors.ts";
 
 export function styleOf(options: DashOptions, isTerminal: boolean): DrawingStyle {
   const colourless = options.noColor || !isTerminal;
   return {
-    colours: colourless ? "none" : colourDepthOf(options.env),
+    colours: colourless || !allowsColours(options.env) ? "none" : "256",
     ascii: options.ascii || !isUnicodeLocale(options.env),
   };
 }

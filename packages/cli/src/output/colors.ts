@@ -44,16 +44,19 @@ const plainPainter: Painter = (_tone, text) => text;
 
 const colorPainter: Painter = (tone, text) => styled(TONE_CODES[tone], text);
 
-/**
- * Uses colours only on a capable terminal, and not with `--no-color`, a non-empty NO_COLOR or
- * TERM=dumb.
- */
+/** A VT100 and its successors have no colours, and take the 5 in a colour's code for "blink". */
+export function allowsColours(environment: Readonly<Record<string, string | undefined>>): boolean {
+  const { NO_COLOR = "", TERM = "" } = environment;
+  return NO_COLOR === "" && !/^(?:dumb|vt\d+)$/u.test(TERM);
+}
+
+/** Uses colours only on a capable terminal, and not with `--no-color`. */
 export function painterFor(
   stream: { readonly isTTY?: boolean },
   environment: Readonly<Record<string, string | undefined>>,
   colorFlag: boolean,
 ): Painter {
-  const unwanted = !colorFlag || (environment["NO_COLOR"] ?? "") !== "";
-  const unable = stream.isTTY !== true || environment["TERM"] === "dumb";
-  return unwanted || unable ? plainPainter : colorPainter;
+  return colorFlag && stream.isTTY === true && allowsColours(environment)
+    ? colorPainter
+    : plainPainter;
 }

@@ -149,6 +149,7 @@ test("colours: only for a capable terminal, and not where anybody asked for none
   assert.equal(painterFor({ isTTY: false }, { TERM: "xterm" }, true)("bad", "x"), "x");
   assert.equal(painterFor({}, { TERM: "xterm" }, true)("bad", "x"), "x");
   assert.equal(painterFor(tty, { TERM: "dumb" }, true)("bad", "x"), "x");
+  assert.equal(painterFor(tty, { TERM: "vt100" }, true)("bad", "x"), "x");
   assert.equal(painterFor(tty, { TERM: "xterm", NO_COLOR: "1" }, true)("bad", "x"), "x");
   assert.notEqual(painterFor(tty, { TERM: "xterm", NO_COLOR: "" }, true)("bad", "x"), "x");
   assert.equal(painterFor(tty, { TERM: "xterm" }, false)("bad", "x"), "x");

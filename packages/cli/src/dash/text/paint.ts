@@ -53,8 +53,3 @@ function termCode(term: Term, fill: "solid" | "open"): string {
   const colour = TERM_COLOURS[term % TERM_COLOURS.length] ?? TERM_COLOURS[0];
   return fill === "solid" ? `${BLACK_TEXT};48;5;${PALETTE[colour]}` : `1;${foreground(colour)}`;
 }
-
-/** No colours with `NO_COLOR` or `TERM=dumb`. */
-export function colourDepthOf(env: Readonly<Record<string, string | undefined>>): ColourDepth {
-  return (env["NO_COLOR"] ?? "") !== "" || env["TERM"] === "dumb" ? "none" : "256";
-}
