@@ -9,10 +9,13 @@ import type { CommandLine } from "./config/command-line.ts";
 import { ConfigError, formatConfigError } from "./config/config-error.ts";
 import { helpText } from "./config/help.ts";
 import type { NodeConfig } from "./config/node-config.ts";
+import { claimApplication, resetApplication } from "./embedding/application-claim.ts";
+import { loadApplication } from "./embedding/application-module.ts";
+import type { Application } from "./kv/application.ts";
 import { takeOverCollections } from "./kv/memory/dropped-memory.ts";
 import { type LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination, readableOnTerminal } from "./reports/log.ts";
-import { checkConfig } from "./server/check-config.ts";
+import { checkConfig } from "./inspection/check-config.ts";
 import {
   endAsReplaced,
   endOnDiskFailure,
@@ -34,7 +37,13 @@ if (commandLine?.kind === "check") {
   const { stdout, stderr, exitCode } = await checkConfig(commandLine.config, commandLine.sources);
   process.stdout.write(stdout);
   process.stderr.write(stderr);
-  process.exitCode = exitCode;
+  exitWith(exitCode);
+}
+
+/** Exits when the output is written, even if an application's module has left a timer or socket open. */
+function exitWith(code: number): void {
+  process.exitCode = code;
+  setTimeout(() => process.exit(), 1000).unref();
 }
 
 function readArguments(args: readonly string[]): CommandLine | null {
@@ -90,9 +99,10 @@ async function run(given: NodeConfig): Promise<void> {
   await serve(config, log, signals, current);
 }
 
-/** The daemon's server. Null while it starts or waits. */
 interface Current {
+  /** Null while it starts or waits. */
   server: QuorateServer | null;
+  application?: Application;
 }
 
 /** Starts the server, and once more whenever a recovery has sealed it. */
@@ -105,7 +115,13 @@ async function serve(
   current.server = null;
   const waiting = new AbortController();
   try {
+    if (current.application !== undefined) resetApplication(current.application);
+    else if (config.app !== undefined) {
+      current.application = await loadApplication(config.app);
+      claimApplication(current.application);
+    }
     const starting: Promise<QuorateServer> = startServer(config, {
+      ...(current.application === undefined ? {} : { application: current.application }),
       log,
       onFailure: (error) => endOnDiskFailure(log, error),
       onReplaced: (error) => void endAsReplaced(log, error, starting),
@@ -132,7 +148,7 @@ async function serve(
     if (error instanceof ConfigError) {
       log.fatal({ code: error.code, exitCode: EXIT.configuration }, error.message);
       process.stderr.write(formatConfigError(error));
-      process.exitCode = EXIT.configuration;
+      exitWith(EXIT.configuration);
       return;
     }
     if (error === waiting.signal.reason) return;
@@ -140,7 +156,7 @@ async function serve(
     const exitCode = exitCodeOf(error);
     log.fatal({ code: error.code, exitCode }, error.message);
     process.stderr.write(`error: ${visibleLines(error.message)}\n`);
-    process.exitCode = exitCode;
+    exitWith(exitCode);
   }
 }
 

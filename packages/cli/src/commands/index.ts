@@ -75,6 +75,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         aliases: ["compaction"],
         load: async () => (await import("./keys/compact.ts")).addCompactCommand,
       },
+      { names: ["apply"], load: async () => (await import("./keys/apply.ts")).addApplyCommand },
     ],
   },
   {

@@ -56,7 +56,7 @@ function decodeBase64(text: string): Uint8Array {
  * @throws CommandError `usage` if an intermediate program replaced some of them, which would merge
  *   distinct keys or corrupt a value.
  */
-export function exactBytes(text: string, what: "key" | "value"): Uint8Array {
+export function exactBytes(text: string, what: "key" | "value" | "command"): Uint8Array {
   const bytes = bytesOfText(text);
   if (bytes !== null) return bytes;
   throw new CommandError(
@@ -66,10 +66,11 @@ export function exactBytes(text: string, what: "key" | "value"): Uint8Array {
       why: [
         "arguments that are not valid UTF-8 are corrupted by npx, and on systems without /proc",
       ],
-      try:
-        what === "key"
-          ? ['quorate get --key-base64 "$(printf %s <key> | base64)"']
-          : ["quorate put <key> - < file   (reads the value from a file)"],
+      try: {
+        key: ['quorate get --key-base64 "$(printf %s <key> | base64)"'],
+        value: ["quorate put <key> - < file   (reads the value from a file)"],
+        command: ["send it from a program, with client.apply"],
+      }[what],
     },
   );
 }

@@ -29,6 +29,7 @@ export interface RequestedShape extends RequestedPorts {
   readonly directory: string | null;
   readonly secure?: boolean;
   readonly slow?: boolean | undefined;
+  readonly app?: string | undefined;
   readonly maxTxnOps?: number | undefined;
   readonly restoreFrom?: string | undefined;
   readonly restorePoint?: string | undefined;
@@ -203,6 +204,7 @@ export async function createCluster(
     bootstrapped: false,
     ...(shape.secure === true ? { secure: true } : {}),
     ...(shape.slow === true ? { slow: true } : {}),
+    ...(shape.app === undefined ? {} : { app: shape.app }),
     ...offsets,
     ...(shape.maxTxnOps === undefined ? {} : { maxTxnOps: shape.maxTxnOps }),
     ...(shape.restoreFrom === undefined

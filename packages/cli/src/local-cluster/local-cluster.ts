@@ -243,6 +243,12 @@ export class LocalCluster {
     this.#changeSetting({ slow }, slow ? "at full speed" : "with --slow");
   }
 
+  /** Like {@link setMaxTxnOps}, but running nodes can change to another module, each at its next start. */
+  setApp(app: string): void {
+    if (this.file.app === undefined) this.#changeSetting({ app }, "without --app");
+    else this.#write({ app });
+  }
+
   #changeSetting(change: Partial<ClusterFile>, before: string): void {
     if (this.nodes().some(({ state }) => state !== "down")) {
       const message = `cluster "${this.name}" is running ${before}`;

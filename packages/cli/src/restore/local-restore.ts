@@ -7,29 +7,19 @@ import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
-import {
-  type BackupArgument,
-  openBackupArgument,
-  STDIN_PATH,
-  unreadableBackup,
-} from "./backup-argument.ts";
+import { type BackupArgument, STDIN_PATH, unreadableBackup } from "./backup-argument.ts";
 import { printRestore, restoreFields } from "./restore-report.ts";
 import { runRestore } from "./run-restore.ts";
 import { paced } from "../connection/connection-settings.ts";
 
 const STALL_TIMEOUT_MS = 30_000;
 
-/** @throws CommandError `failed` if no local cluster could start from the backup. */
-export async function openLocalBackup(
-  context: CommandContext,
-  flags: Parameters<typeof openBackupArgument>[1],
-): Promise<BackupArgument | null> {
-  const backup = await openBackupArgument(context, flags);
-  if (backup?.header.hasApplication !== true) return backup;
-  await backup.close();
-  throw new CommandError("failed", `${flags.from} holds the state of an application`, {
-    why: ["only nodes that embed that application can restore it"],
-    try: ["startNode or startCluster with the option restoreFrom"],
+/** @throws CommandError `failed` if the backup needs an application, and the cluster has none. */
+export function checkHasApp({ header, path }: BackupArgument, app: string | undefined): void {
+  if (!header.hasApplication || app !== undefined) return;
+  throw new CommandError("failed", `${path} holds the state of an application`, {
+    why: ["only nodes that run that application can restore it"],
+    try: ["repeat this command with --app <its module>"],
   });
 }
 

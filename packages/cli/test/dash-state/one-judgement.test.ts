@@ -211,6 +211,22 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
     [A, { ...B, lastApplied: 9 }, { ...C, softwareVersion: "9.0.0" }],
     [],
   ],
+  [
+    "applications with other hash versions",
+    [
+      { ...A, applicationHash: "a" },
+      { ...A, applicationHash: "1:b" },
+      { ...A, applicationHash: "2:c" },
+    ],
+    [],
+  ],
+  [
+    "applications with the same hash version",
+    ["1:a", "1:a", "1:b"].map((applicationHash) => ({ stateHash: "a", applicationHash })),
+    [
+      "the state of n3 differs from the majority's. If a new version of the application hashes differently, change its hashVersion. Otherwise: quorate member replace n3",
+    ],
+  ],
   ["a store with room", [{}, { storeBytes: 79 }, {}], []],
   [
     "a nearly full store",

@@ -15,10 +15,6 @@ const PRINTED: Readonly<Record<string, string>> = {
 config/limits becomes {"requests":500}
 config/mode becomes "fast"
 `,
-  "counter.ts": `the count is 1
-the count is 2
-the count is 3
-`,
   "discovery.ts": `found: 10.0.0.1:8080, 10.0.0.2:8080
 found: 10.0.0.2:8080
 `,
@@ -43,10 +39,6 @@ config/limits becomes {"requests":500}
 config/mode becomes "fast"
 `,
   "failover.ts": "invoices: 3, 4\n",
-  "counter.ts": `the count is 4
-the count is 5
-the count is 6
-`,
 };
 
 /** Hands every caller the cluster that the first one started, which outlives their `await using`. */
@@ -74,8 +66,11 @@ function runTwiceOnOneCluster(context: TestContext, source: string): ReturnType<
   return runFile(join(folder, "two-runs.mjs"));
 }
 
+/** The ledger is a module for daemons, which state-machine-page.slow.test.ts runs. */
+const isProgram = (name: string): boolean => name.endsWith(".ts") && name !== "ledger.ts";
+
 // Rules: S30
-for (const file of readdirSync(EXAMPLES).filter((name) => name.endsWith(".ts"))) {
+for (const file of readdirSync(EXAMPLES).filter(isProgram)) {
   test(`docs/examples/${file}: runs as it stands, on its own cluster`, async () => {
     assert.deepEqual(await runFile(join(EXAMPLES, file)), [0, "", PRINTED[file]]);
   });
@@ -151,6 +146,7 @@ test("the manual has no page whose programs no test runs", () => {
     "docs/guides/embedding.md",
     "docs/guides/installing.md",
     "docs/guides/recipes.md",
+    "docs/guides/state-machine.md",
     "docs/guides/users.md",
     "docs/reference/client.md",
   ]);

@@ -23,6 +23,7 @@ const PLAYED_ELSEWHERE = [
   "docs/guides/certificates.md", // certificates-page.slow.test.ts
   "docs/guides/recovery.md", // recover.slow.test.ts
   "docs/guides/backup.md#Restore a backup", // restoring-page.slow.test.ts
+  "docs/guides/state-machine.md", // state-machine-page.slow.test.ts
   "docs/guides/monitoring.md", // runbooks.slow.test.ts
   "docs/guides/runbooks.md", // runbooks.slow.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy

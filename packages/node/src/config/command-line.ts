@@ -120,9 +120,9 @@ export function readConfigFile(path: unknown): ReadSettings {
   return refuse(`${path} does not contain a JSON object`, 'one JSON object, as in {"name": "n1"}');
 }
 
-/** Resolves the paths of TLS files, so that a configuration's folder can be copied anywhere. */
+/** Resolves the paths of TLS files and `app`, so that a configuration's folder can be copied anywhere. */
 function withFilesIn(folder: string, settings: RawSettings): RawSettings {
-  const resolved = TLS_FILE_SETTINGS.flatMap((key) => {
+  const resolved = [...TLS_FILE_SETTINGS, "app"].flatMap((key) => {
     const path = settings[key];
     return typeof path === "string" && /^[^~$]/u.test(path) ? [[key, resolve(folder, path)]] : [];
   });

@@ -53,6 +53,8 @@ export interface NodeConfig extends EtcdConfig {
   readonly autoReplaceMs?: number;
   /** After an upgrade, the cluster keeps its data format until an operator finishes the upgrade. */
   readonly holdUpgrades?: boolean;
+  /** The absolute path of an application's module, which the daemon and `startNode` load. */
+  readonly app?: string;
   /** Both intervals below must be multiples of this. */
   readonly tickIntervalMs: number;
   readonly heartbeatIntervalMs: number;
@@ -97,6 +99,7 @@ type Particular =
   | "listenAddress"
   | "advertiseAddress"
   | "httpListen"
+  | "app"
   | "clusterId"
   | "initialCluster"
   | "security";
@@ -215,6 +218,11 @@ const ROWS: Rows = {
     flag: "hold-upgrades",
     help: "keep the data format until quorate finish-upgrade",
     ...SWITCH,
+  },
+  app: {
+    flag: "app",
+    help: "module that exports your own state machine; set on all members",
+    ...FILE,
   },
   clusterKey: {
     flag: "cluster-key",

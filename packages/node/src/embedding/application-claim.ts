@@ -40,7 +40,8 @@ export function resetApplication(application: Application): void {
   claimApplication(application);
 }
 
-function validate(application: Application): void {
+/** @throws TypeError */
+export function validate(application: Application): void {
   const methods = (application ?? {}) as Partial<Record<keyof Application, unknown>>;
   const optional = methods.hash === undefined ? [] : (["hash"] as const);
   for (const name of [...REQUIRED_METHODS, ...optional]) {
@@ -49,6 +50,10 @@ function validate(application: Application): void {
     if (types.isAsyncFunction(method) || types.isGeneratorFunction(method)) {
       throw new TypeError(`application.${name} must be synchronous`);
     }
+  }
+  const { hashVersion = 0 } = application;
+  if (!Number.isInteger(hashVersion) || hashVersion < 0 || hashVersion > 31) {
+    throw new TypeError("application.hashVersion must be a whole number from 0 to 31");
   }
 }
 

@@ -35,8 +35,8 @@ const CLUSTER: Spellings = {
   etcd: "etcdApi etcdListen",
 };
 
-/** A program that passes its whole configuration may mean its own log or server with these. */
-const MAYBE_OWN: ReadonlySet<string> = new Set(["log-level", "log-file", "listen"]);
+/** A program that passes its whole configuration may mean its own log, server or app with these. */
+const MAYBE_OWN: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 
 /** Settings that `startCluster` chooses itself for each node. */
 const CHOSEN_SETTINGS = ["name", "data-dir", "initial-cluster"];
@@ -61,6 +61,10 @@ export function checkNodeOptions(options: unknown): void {
       remedy: "etcdListen: 2379",
     });
   }
+  if (fields["application"] !== undefined && settingsOf(fields)["app"] !== undefined) {
+    const problem = "cannot be set together with the option application";
+    faults.push({ key: "app", problem, remedy: "leave out one of them" });
+  }
   faults.push(...restoreFaults(fields));
   if (faults.length > 0) throw new ConfigError(faults);
 }
@@ -82,8 +86,9 @@ export function checkClusterOptions(options: unknown): void {
     faults.push({ key: "etcd", problem, remedy: "true; the ports are in etcdEndpoints" });
   }
   if (fields["daemons"] === true && fields["application"] !== undefined) {
-    const problem = "runs only in nodes inside this process; leave out daemons";
-    faults.push({ key: "application", problem, remedy: "leave out daemons" });
+    const remedy = 'settings: { app: "./my-application.js" }';
+    const problem = `runs only in nodes inside this process; give daemons a module with ${remedy}`;
+    faults.push({ key: "application", problem, remedy });
   }
   const given = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
   for (const key of given.filter((name) => isChosen(name, fields))) {
@@ -139,6 +144,7 @@ function ignoredOptions(fields: Fields, spellings: Spellings): ConfigFault[] {
     const setting = settingLike(key);
     if (setting === undefined || CHOSEN_SETTINGS.includes(setting)) return [];
     if (Object.hasOwn(settingsOf(fields), setting)) return [];
+    if (setting === "app" && typeof fields[key] !== "string") return [];
     const remedy = `settings: { "${setting}": ${show(fields[key])} }`;
     const problem = `is not an option; write ${remedy}`;
     if (!MAYBE_OWN.has(setting)) return [{ key, problem, remedy }];

@@ -6,8 +6,8 @@ export interface ClusterOptions {
   /** Number of nodes. Default: 3. */
   readonly size?: number;
   /**
-   * Runs each node as a daemon, which a test can kill, pause and partition. Daemons take no
-   * `application`. Default: false, and the nodes run in this process.
+   * Runs each node as a daemon, which a test can kill, pause and partition. Daemons take their
+   * application as a module: `settings: { app: path }`. Default: false, and the nodes run in this process.
    */
   readonly daemons?: boolean;
   /** Whether the nodes require TLS and authentication, with a new cluster key. Default: false. */

@@ -1,5 +1,4 @@
 import type { NodeStatus } from "@quorate/client/lib";
-import { pacedMs } from "@quorate/wire";
 import type { QuorateServer } from "../server/server.ts";
 
 /** How a node that `quorate recover` has sealed starts again. */
@@ -34,12 +33,6 @@ export class NodeLives {
 
   status(): NodeStatus {
     return "stop" in this.#current ? this.#current.status() : this.#current;
-  }
-
-  async caughtUp(leaderWaitMs: number): Promise<void> {
-    if (this.server !== null)
-      return await this.server.caughtUp(pacedMs(leaderWaitMs, this.server.isSlow));
-    throw this.#failure ?? new Error("this node is sealed for a recovery that has not finished");
   }
 
   /** Call once the server has stopped because it was sealed. */

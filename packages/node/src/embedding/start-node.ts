@@ -1,5 +1,5 @@
 import { writeSync } from "node:fs";
-import type { QuorateClient, SecurityOptions } from "@quorate/client/lib";
+import type { QuorateClient, RequestOptions, SecurityOptions } from "@quorate/client/lib";
 import { type Dialer, systemStack } from "@quorate/wire/net";
 import { createClient } from "../transport/connect.ts";
 import type { NodeStatus } from "@quorate/client/lib";
@@ -16,14 +16,13 @@ import { startServer } from "../server/server.ts";
 import { systemClock } from "../server/system-clock.ts";
 import { isBootstrapped, readSeal, StorageError } from "../storage/index.ts";
 import { claimApplication, resetApplication } from "./application-claim.ts";
+import { loadApplication } from "./application-module.ts";
+import { caughtUp } from "./caught-up.ts";
 import { checkNodeOptions } from "./check-options.ts";
 import { explainRefusal, refuseSecondFounding } from "./lost-data.ts";
 import { NodeLives } from "./node-lives.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { launchRestored } from "./restore-from.ts";
-
-/** How long `caughtUp` waits for a leader. */
-const LEADER_WAIT_MS = 10_000;
 
 /** A node in this process. */
 export interface RunningNode extends AsyncDisposable {
@@ -42,10 +41,12 @@ export interface RunningNode extends AsyncDisposable {
   status(): NodeStatus;
   /**
    * Resolves once this node has applied every change that any member acknowledged before the call. Its
-   * application can then be read directly (Diss. §6.4). Rejects after ten seconds without a leader, and
-   * when the node has stopped or failed.
+   * application can then be read directly (Diss. §6.4). Without `timeoutMs`, it gives up only after ten
+   * seconds without a leader.
+   *
+   * @throws RequestError `timeout`, `canceled`, `noLeader` or `stopping`; or the node's `failure`.
    */
-  caughtUp(): Promise<void>;
+  caughtUp(options?: RequestOptions): Promise<void>;
   /**
    * Transfers leadership, then releases the port and the directory. Also call it after a failure.
    */
@@ -61,8 +62,10 @@ export interface RunningNode extends AsyncDisposable {
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   checkNodeOptions(options);
-  const { id, application, restoreFrom: path } = options;
+  const { id, restoreFrom: path } = options;
   const config = configOf(options);
+  const application =
+    config.app === undefined ? options.application : await loadApplication(config.app);
   await using resources = new AsyncDisposableStack();
   if (application !== undefined) resources.defer(claimApplication(application));
   const destination = openDestination(config);
@@ -75,7 +78,8 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const probes = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
   resources.defer(() => probes.close());
   if (config.bootstrap) await refuseSecondFounding(config, probes.dialer);
-  const means = { log, dialer: probes.dialer, onSealed: (): void => lives.restart() };
+  const onSealed = (): void => lives.restart();
+  const means = { application, log, dialer: probes.dialer, onSealed };
   const start = (signal?: AbortSignal): Promise<QuorateServer> =>
     launch(config, options, { ...means, tls, signal });
   const credentials = credentialsOf(config, options);
@@ -119,7 +123,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       return lives.failure;
     },
     status: () => lives.status(),
-    caughtUp: () => lives.caughtUp(LEADER_WAIT_MS),
+    caughtUp: (limits) => caughtUp(lives, limits),
     stop,
     [Symbol.asyncDispose]: stop,
   };
@@ -157,6 +161,7 @@ function portSettings({ httpListen, etcdListen }: NodeOptions): Record<string, u
 }
 
 interface LaunchMeans {
+  readonly application: NodeOptions["application"];
   readonly log: Logger;
   readonly tls: TlsMaterial | null;
   readonly dialer: Dialer;
@@ -166,8 +171,8 @@ interface LaunchMeans {
 
 async function launch(
   config: NodeConfig,
-  { application, onFailure = reportUnhandled }: NodeOptions,
-  { log, tls, dialer, signal, onSealed }: LaunchMeans,
+  { onFailure = reportUnhandled }: NodeOptions,
+  { application, log, tls, dialer, signal, onSealed }: LaunchMeans,
 ): Promise<QuorateServer> {
   const server: QuorateServer = await startServer(config, {
     ...(application === undefined ? {} : { application }),

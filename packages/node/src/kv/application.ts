@@ -17,7 +17,12 @@ export interface Application {
   /**
    * Returns a value that is equal on two members exactly when their states are. If this method
    * exists, the members use it to compare their states. It is called about once a second during
-   * writes, and for every status request.
+   * commands, and for a status, but never twice for the same state.
    */
   hash?(): Uint8Array | string;
+  /**
+   * Change it in a release whose `hash` gives another value for the same state. Only members with the
+   * same number are compared. From 0, the default, to 31.
+   */
+  readonly hashVersion?: number;
 }

@@ -15,9 +15,15 @@ export class HostedApplication {
   savedBytes = 0;
   readonly #application: Application;
   #failure: ApplicationError | null = null;
+  /** Null if the state has changed since it was computed. */
+  #hash: string | null = null;
 
   constructor(application: Application) {
     this.#application = application;
+  }
+
+  get hashVersion(): number {
+    return this.#application.hashVersion ?? 0;
   }
 
   get hasHash(): boolean {
@@ -29,6 +35,7 @@ export class HostedApplication {
    * affected.
    */
   apply(command: Uint8Array): Uint8Array | null {
+    this.#hash = null;
     // The command is a view of the log entry, which is still to be stored and sent to followers.
     const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command)));
     return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
@@ -46,13 +53,19 @@ export class HostedApplication {
   }
 
   load(state: Uint8Array): void {
+    this.#hash = null;
     this.savedBytes = state.length;
     this.#call("load", () => this.#application.load(ownBuffer(state)));
   }
 
-  /** 16 hexadecimal digits, or null if the application has no `hash` method. */
+  /** 16 hexadecimal digits, after `N:` with a `hashVersion`. Null without a `hash` method. */
   hash(): string | null {
     if (!this.hasHash) return null;
+    this.#hash ??= (this.hashVersion === 0 ? "" : `${this.hashVersion}:`) + this.#computeHash();
+    return this.#hash;
+  }
+
+  #computeHash(): string {
     const value = this.#call("hash", () => this.#application.hash?.());
     if (typeof value === "string" || types.isUint8Array(value)) return shortHash(value);
     throw this.#fail("hash", `returned ${describe(value)} instead of a Uint8Array or a string`);

@@ -46,7 +46,7 @@ import { NONE } from "./mvcc/version-table.ts";
 const HASH_VERSION = 1;
 /**
  * Set in the hash version if a check covers the application. Members without its hash skip such
- * checks.
+ * checks. Bits 2 to 6 then hold the application's `hashVersion`.
  */
 const WITH_APPLICATION = 0x80;
 /**
@@ -547,6 +547,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const applicationHash = this.applicationHash();
     if (applicationHash === null) return { index, hashVersion: HASH_VERSION, stateHash: storeHash };
     const stateHash = shortHash(storeHash + applicationHash);
-    return { index, hashVersion: HASH_VERSION | WITH_APPLICATION, stateHash };
+    const ownVersion = (this.#application?.hashVersion ?? 0) << 2;
+    return { index, hashVersion: HASH_VERSION | WITH_APPLICATION | ownVersion, stateHash };
   }
 }

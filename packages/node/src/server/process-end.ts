@@ -1,6 +1,7 @@
 import { isatty } from "node:tty";
 import { visibleLines } from "@quorate/wire/text";
 import type { Logger } from "pino";
+import { ApplicationError } from "../kv/application-error.ts";
 import { StorageError } from "../storage/index.ts";
 import type { QuorateServer } from "./server.ts";
 
@@ -10,7 +11,7 @@ export const EXIT = {
   configuration: 2,
   /** The directory or the port is in use, or the directory is another node's or was replaced. */
   conflict: 9,
-  /** A broken invariant, or an unexpected exception. */
+  /** A broken invariant, a failed application, or an unexpected exception. */
   bug: 70,
   /** The data directory cannot be read or written. */
   io: 74,
@@ -24,7 +25,12 @@ export const EXIT = {
  */
 export function endOnUnhandled(log: Logger, saveTrace: () => string | null = () => null): void {
   const end = (error: unknown): void => {
-    log.fatal({ err: error, exitCode: EXIT.bug, trace: saveTrace() }, "ended by a bug");
+    if (error instanceof ApplicationError) {
+      log.fatal({ err: error, code: error.code, exitCode: EXIT.bug }, error.message);
+      process.stderr.write(`error: ${visibleLines(error.message)}\n`);
+    } else {
+      log.fatal({ err: error, exitCode: EXIT.bug, trace: saveTrace() }, "ended by a bug");
+    }
     process.exit(EXIT.bug);
   };
   process.on("uncaughtException", end);

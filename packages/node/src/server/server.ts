@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
 import { formatAddress, systemStack } from "@quorate/wire/net";
+import { RequestError } from "@quorate/client/lib";
 import type { Logger } from "pino";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { ConfigError } from "../config/config-error.ts";
@@ -418,17 +419,19 @@ export class QuorateServer {
    * Resolves once this server has applied every change that any member acknowledged before the
    * call. Reads of its local state are then linearizable (Diss. §6.4).
    *
-   * @throws Error if there is no leader after `leaderWaitMs`, or if the server stops.
+   * @throws RequestError `noLeader` after `leaderWaitMs` without one, or `stopping`.
    */
-  async caughtUp(leaderWaitMs = 0): Promise<void> {
+  async caughtUp(leaderWaitMs = 0, isAbandoned: () => boolean = () => false): Promise<void> {
     const deadlineMs = this.#clock.nowMs() + leaderWaitMs;
     for (;;) {
       const outcome = await new Promise<ReadOutcome>((done) => this.#node.driver.readIndex(done));
       // Checked even after `ready`: a later entry in the same turn may have failed halfway.
       if (this.#failure !== null) throw this.#failure;
       if (outcome.kind === "ready") return;
-      if (outcome.code === "stopping" || this.#clock.nowMs() >= deadlineMs) {
-        throw new Error(`cannot confirm that this node has caught up: ${outcome.code}`);
+      const code = outcome.code === "stopping" ? "stopping" : "noLeader";
+      if (code === "stopping" || this.#clock.nowMs() >= deadlineMs || isAbandoned()) {
+        const message = `cannot confirm that this node has caught up: ${outcome.code}`;
+        throw new RequestError(code, "notApplied", { message });
       }
       await delay(this.#config.heartbeatIntervalMs);
     }

@@ -9,7 +9,7 @@ import { QUORATED } from "@quorate/testkit/quorated";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readCommandLine } from "../../src/config/command-line.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
-import { checkConfig } from "../../src/server/check-config.ts";
+import { checkConfig } from "../../src/inspection/check-config.ts";
 
 const KEY = serializeClusterKey(await createClusterKey("prod"));
 

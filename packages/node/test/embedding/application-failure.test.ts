@@ -144,9 +144,10 @@ test("application: a state that differs from the leader's shows in the status an
   assert.ok(wrong !== undefined && right !== undefined);
   assert.equal(wrong.status().applicationHash, right.status().applicationHash);
   wrong.counter.apply(new Uint8Array(0));
-  assert.notEqual(wrong.status().applicationHash, right.status().applicationHash);
   await send(right, 1);
   await until("the alarm", () => wrong.status().differsFrom !== null);
+  await right.caughtUp();
+  assert.notEqual(wrong.status().applicationHash, right.status().applicationHash);
   assert.match(readFileSync(logFile(wrong.id), "utf8"), /has diverged from/u);
   assert.equal(right.status().differsFrom, null);
 });

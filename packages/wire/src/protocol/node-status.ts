@@ -235,7 +235,7 @@ const STATUS = t.map("status", {
   aimedFaults: t.defaulted(t.list(AIMED_FAULT), []),
   /**
    * Hash of the application at `lastApplied`. Null or absent without an application or a `hash`
-   * method.
+   * method. With a `hashVersion` N it begins with `N:`, and only equal versions are comparable.
    */
   applicationHash: t.defaulted(t.nullable(HASH), null),
   /** Null or absent from a node that runs 0.1. */

@@ -375,7 +375,10 @@ function stateMismatches(nodes: readonly NodeReport[], facts: Facts): string[] {
     const wrong = sides.filter((side) => side !== majority).flat();
     const fact = `the state of ${namesOf(wrong)} differs from the majority's`;
     if (facts.isQuorumLost || facts.mixedClusters !== undefined) return fact;
-    return `${fact}: quorate member replace ${wrong[0]?.id}`;
+    const rollout = wrong.some((node) => typeof statusOf(node)?.applicationHash === "string")
+      ? ". If a new version of the application hashes differently, change its hashVersion. Otherwise"
+      : "";
+    return `${fact}${rollout}: quorate member replace ${wrong[0]?.id}`;
   });
   return [...new Set(reasons)];
 }

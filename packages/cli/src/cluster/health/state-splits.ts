@@ -48,8 +48,8 @@ function comparisonKey(node: NodeReport): string | null {
   if (status === null || status.stateHash === "" || node.health === "refused") return null;
   // Release 0.1, which reports no quota, is excluded from comparisons.
   if ((status.storeMaxBytes ?? 0) === 0) return null;
-  const hasApplicationHash = (status.applicationHash ?? null) !== null;
-  return `${status.softwareVersion} ${status.lastApplied} ${hasApplicationHash}`;
+  const hashVersion = status.applicationHash?.replace(/[^:]*$/u, "") ?? "none";
+  return `${status.softwareVersion} ${status.lastApplied} ${hashVersion}`;
 }
 
 function isSame(one: NodeReport, other: NodeReport): boolean {

@@ -35,7 +35,7 @@ Examples:
   quorate snapshot status backup.snap         check the whole file, and describe it
   quorate snapshot status archive/            replay an archive, and show what it can restore
 
-A backup has the current keys, the leases, the users and an embedded application's
+A backup has the current keys, the leases, the users and an application's
 state, all at one revision. It is not encrypted. See docs/guides/backup.md.
 `;
 

@@ -143,12 +143,13 @@ export function inheritPorts(old: ClusterFile, shape: RequestedShape): Requested
   const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
   const port = Math.max(1, first.port - number + 1);
   const sidePorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
-  const { maxTxnOps = old.maxTxnOps, slow = old.slow } = shape;
+  const { maxTxnOps = old.maxTxnOps, slow = old.slow, app = old.app } = shape;
   return {
     ...shape,
     basePort: shape.basePort ?? port,
     ...withPortsOf(sidePorts, shape),
     maxTxnOps,
+    app,
     ...(slow === undefined ? {} : { slow }),
   };
 }

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { LIMITS, type NodeId, SLOW } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
@@ -14,22 +15,24 @@ import { createCluster, openForUp, type RequestedShape } from "../../local-clust
 import { etcdctlExport, etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
-import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew, writeCaFile } from "../../local-cluster/folders/local-key.ts";
 import { foundedCount } from "../../local-cluster/folders/node-data.ts";
 import { findAside } from "../../local-cluster/set-aside.ts";
 import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
+import { withHome } from "../../input/input-file.ts";
+import { checkApp } from "../../local-cluster/processes/check-app.ts";
 import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { processFields, startedTable } from "../../cluster/reports/nodes-table.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { addPastPointOptions, type PastPointFlags } from "../../input/past-point.ts";
-import type { BackupArgument } from "../../restore/backup-argument.ts";
+import { type BackupArgument, openBackupArgument } from "../../restore/backup-argument.ts";
 import {
+  checkHasApp,
   checkRestoreFits,
   checkSecureEnough,
   HopelessRestore,
-  openLocalBackup,
   restoreLocally,
 } from "../../restore/local-restore.ts";
 import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../target/resolve-target.ts";
@@ -46,6 +49,7 @@ Examples:
   quorate up --secure                         with TLS and users, as in production
   quorate up --http-listen 7081               with metrics and probes on ports 7081 to 7083
   quorate up --etcd                           with etcd's API on ports 2379 to 2381
+  quorate up --app ledger.ts                  with your own state machine: see quorate apply
   quorate up --fresh -y                       delete the existing data and start over
   quorate up --from backup.snap               a new cluster with the data of a backup
   quorate up --fresh --from backup.snap       delete the existing data once the backup is restored
@@ -69,6 +73,7 @@ interface UpOptions extends PastPointFlags {
   readonly httpListen?: number;
   readonly etcd?: boolean;
   readonly slow?: boolean;
+  readonly app?: string;
   readonly etcdBasePort?: number;
   readonly maxTxnOps?: number;
   readonly from?: string;
@@ -91,16 +96,45 @@ interface Startup {
   readonly waitMs: number | null | false;
 }
 
+/** Checks the module that the nodes will run: the one that was given, or else the one that `old` has. */
+async function checkModule(
+  { app: given }: RequestedShape,
+  old: LocalCluster | null,
+  backup: BackupArgument | null,
+): Promise<void> {
+  const app = given ?? old?.file.app;
+  if (backup !== null) checkHasApp(backup, app);
+  const ifKept = [
+    "repeat this command with --app <file>",
+    "quorate down --purge   (deletes the cluster, with its --app)",
+  ];
+  await checkApp(app, given === undefined ? ifKept : []);
+}
+
+function changeApp({ printer }: CommandContext, cluster: LocalCluster, app: string): void {
+  cluster.setApp(app);
+  const running = cluster.nodes().find(({ state }) => state !== "down");
+  if (running === undefined) return;
+  const restart = printer.hints.in(`quorate restart ${running.id}`);
+  printer.line(`A running node loads ${app} at its next start: ${restart}`);
+}
+
 async function openOrCreate(
   context: CommandContext,
   name: string,
-  shape: RequestedShape,
+  requested: RequestedShape,
+  { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
 ): Promise<{ cluster: LocalCluster; isNew: boolean }> {
+  if (isFresh) await checkModule(requested, LocalCluster.open(context.stateRoot, name), backup);
+  const shape = isFresh ? await removeOld(context, name, requested) : requested;
   const existing = openForUp(context.stateRoot, name, shape);
+  if (!isFresh) await checkModule(shape, existing, backup);
   if (existing !== null) {
+    checkRestoreFits(existing, backup);
     await moveSidePorts(existing, shape);
     if (shape.maxTxnOps !== undefined) existing.setMaxTxnOps(shape.maxTxnOps);
     if (shape.slow !== undefined) existing.setSlow(shape.slow);
+    if (shape.app !== undefined) changeApp(context, existing, shape.app);
     return { cluster: existing, isNew: false };
   }
   return { cluster: await createCluster(context.stateRoot, name, shape), isNew: true };
@@ -201,6 +235,9 @@ function printAccess({ printer }: CommandContext, { keyPath, file }: LocalCluste
     const add = printer.hints.in("quorate user add app --readwrite app/ --out app.creds");
     printer.line(`Credentials for an application:  ${add}`);
   }
+  if (file.app !== undefined) {
+    printer.line(`Send a command to ${file.app}:  ${printer.hints.in("quorate apply <command>")}`);
+  }
   const urls = httpAddressesOf(file).map((address) => `http://${address}`);
   if (urls.length > 0) printer.line(`/metrics, /livez and /readyz:  ${urls.join("  ")}`);
   const variables = etcdctlExport(file);
@@ -247,6 +284,7 @@ function printRunning(
     directory: cluster.file.directory,
     ...accessFields(cluster),
     ...(cluster.file.slow === true ? { slow: true } : {}),
+    ...(cluster.file.app === undefined ? {} : { app: cluster.file.app }),
     alreadyRunning: launched.length === 0,
     started: launched.map(({ id }) => id),
     processes: nodes.map(processFields),
@@ -290,7 +328,7 @@ async function startCluster(context: CommandContext, startup: Startup): Promise<
 }
 
 async function up(context: CommandContext, options: UpOptions): Promise<void> {
-  const backup = await openLocalBackup(context, options);
+  const backup = await openBackupArgument(context, options);
   try {
     await upFrom(context, options, backup);
   } finally {
@@ -308,6 +346,7 @@ function shapeOf(options: UpOptions, backup: BackupArgument | null): RequestedSh
     directory: options.dir ?? null,
     secure: options.secure,
     slow: options.slow,
+    app: options.app === undefined ? undefined : resolve(withHome(options.app)),
     httpPort: options.httpListen,
     etcd: options.etcdBasePort ?? options.etcd,
     maxTxnOps: options.maxTxnOps,
@@ -334,9 +373,7 @@ async function upFrom(
     if (await settleOld(context, name)) {
       context.printer.note(`A restore had not finished, so "${name}" has its old data again.`);
     }
-    const wanted = options.fresh ? await removeOld(context, name, shape) : shape;
-    const opened = await openOrCreate(context, name, wanted);
-    checkRestoreFits(opened.cluster, backup);
+    const opened = await openOrCreate(context, name, shape, { isFresh: options.fresh, backup });
     await createKeyIfNew(opened.cluster.file);
     await writeCaFile(opened.cluster.file);
     connectAsOwner(opened.cluster);
@@ -371,6 +408,7 @@ export function addUpCommand({ program, act }: CommandLine): void {
     )
     .option("--slow", "run slowly enough to watch Raft; the cluster keeps this setting")
     .option("--no-slow", "run at full speed again")
+    .option("--app <file>", "run the state machine that this module exports; the cluster keeps it")
     .option("--dir <folder>", "folder for data and logs (default: the user's state folder)")
     .option("--secure", "create a cluster key, and require TLS and authentication", false)
     .option(

@@ -21,6 +21,7 @@ interface LoggedStart {
   readonly dataDirectory: string;
   readonly isSecure: boolean;
   readonly isSlow: boolean;
+  readonly app: string | null;
   readonly offsets: PortOffsets;
   readonly maxTxnOps: string | undefined;
   readonly members: readonly Omit<LocalNode, "joining">[];
@@ -73,6 +74,7 @@ function startIn(path: string, line: string): LoggedStart | null {
       dataDirectory: config.path("dataDirectory"),
       isSecure: line.includes('"isSecure":true'),
       isSlow: line.includes('"slow":true'),
+      app: config.has("app") ? config.path("app") : null,
       offsets: offsetsIn(config),
       maxTxnOps: /"maxTxnOps":(\d+)/u.exec(line)?.[1],
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
@@ -121,6 +123,7 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     bootstrapped: ids.some((id) => namesIn(join(nodes, id, "data")).length > 0),
     ...(newest.isSecure ? { secure: true } : {}),
     ...(newest.isSlow ? { slow: true } : {}),
+    ...(newest.app === null ? {} : { app: newest.app }),
     ...newest.offsets,
     ...(newest.maxTxnOps === undefined ? {} : { maxTxnOps: Number(newest.maxTxnOps) }),
     home: null,

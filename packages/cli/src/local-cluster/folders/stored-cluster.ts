@@ -89,6 +89,8 @@ export interface ClusterFile extends PortOffsets {
   readonly maxTxnOps?: number;
   /** Whether the nodes have the setting `slow`. */
   readonly slow?: boolean;
+  /** The nodes' setting `app`: the absolute path of a module. */
+  readonly app?: string;
   /** The backup of an unfinished `up --from`. Until that finishes, blank nodes wait for it. */
   readonly restoreFrom?: string | undefined;
   /** The flag that follows it in the command, if that named an earlier state of an archive. */
@@ -140,6 +142,7 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
     ...(fields.has("etcdPortOffset") ? { etcdPortOffset: fields.integer("etcdPortOffset") } : {}),
     ...(fields.has("maxTxnOps") ? { maxTxnOps: fields.integer("maxTxnOps") } : {}),
     ...(fields.has("slow") ? { slow: fields.boolean("slow") } : {}),
+    ...(fields.has("app") ? { app: fields.path("app") } : {}),
     ...(isSecure ? { secure: true } : {}),
     ...(isRestoring ? { restoreFrom: fields.path("restoreFrom") } : {}),
     ...(fields.has("restorePoint") ? { restorePoint: fields.string("restorePoint") } : {}),

@@ -47,7 +47,7 @@ const CONFLICT_EXIT_CODE = 9;
 export const NODE_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
 
 /** The Node.js arguments that precede the daemon's own. */
-function daemonProgram(): string[] {
+export function daemonProgram(): string[] {
   return [...NODE_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
 }
 
@@ -90,6 +90,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     etcdPort === null ? [] : ["--etcd-listen", String(etcdPort)],
     cluster.maxTxnOps === undefined ? [] : ["--max-txn-ops", String(cluster.maxTxnOps)],
     cluster.slow === true ? ["--slow"] : [],
+    cluster.app === undefined ? [] : ["--app", cluster.app],
     keyPath === null ? [] : ["--cluster-key", keyPath, "--secure"],
   ].flat();
   if (cluster.restoreFrom !== undefined) return [...flags, "--auto-join"];

@@ -1,0 +1,123 @@
+import assert from "node:assert/strict";
+import { existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { until } from "@quorate/testkit/eventually";
+import { runApplication } from "./application.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+import { ManualShell } from "./manual-shell.ts";
+import { programsOf, REPOSITORY, shellExamplesOf } from "./manual.ts";
+
+const PAGE = "docs/guides/state-machine.md";
+const LEDGER = join(REPOSITORY, "docs/examples/ledger.ts");
+const HEALTHY = ["status", "--wait", "healthy", "--timeout", "60s"];
+
+/** Writes a version of the ledger with these further members, and returns its path. */
+function ledgerWith({ stateHome }: LocalQuorate, name: string, members: string): string {
+  const path = join(stateHome, `${name}.mjs`);
+  const source = `import { Ledger } from ${JSON.stringify(LEDGER)};
+    export default new (class extends Ledger { ${members} })();`;
+  writeFileSync(path, source);
+  return path;
+}
+
+/** Opens two accounts. Returns a function that moves 1 between them, and checks the balances. */
+async function openAccounts(quorate: LocalQuorate): Promise<() => Promise<void>> {
+  const apply = (text: string): Promise<string> =>
+    quorate.succeed("apply", text, "--timeout", "60s");
+  await apply("open ann 9000");
+  await apply("open bob 0");
+  let moved = 0;
+  return async () => {
+    await apply("transfer ann bob 1");
+    moved += 1;
+    assert.equal(await apply("balances"), `ann ${9000 - moved}, bob ${moved}, sum 9000\n`);
+  };
+}
+
+test(`${PAGE}: its commands print what it shows`, async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const shell = new ManualShell(t, quorate);
+  symlinkSync(join(REPOSITORY, "docs"), join(shell.folder, "docs"));
+  for (const { command, printed } of shellExamplesOf(PAGE)) {
+    const { code, stdout, stderr } = await shell.run(command.replace("|| break", "|| exit"));
+    assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
+    if (command.includes("quorate apply")) assert.equal(stdout, printed, command);
+  }
+  assert.equal(await quorate.succeed("apply", "balances"), "ann 70, bob 80, sum 150\n");
+});
+
+test(`${PAGE}: its test crashes the ledger`, async (t) => {
+  const [source = "", ...others] = programsOf(PAGE);
+  assert.deepEqual(others, [], "a new example needs a test");
+  const program = source.replace("docs/examples/ledger.ts", LEDGER);
+  assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
+});
+
+test("up --app: the cluster keeps its module through faults, restarts, a recovery and a restore", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 4);
+  await quorate.up("--app", LEDGER);
+  const transfer = await openAccounts(quorate);
+  const backup = join(quorate.stateHome, "ledger.snap");
+  const play = async (...steps: string[]): Promise<void> => {
+    for (const step of steps) await quorate.succeed(...step.split(" "));
+    await transfer();
+  };
+  await play("pause leader");
+  await play("resume all", HEALTHY.join(" "), "partition leader");
+  await play("heal", "dash --once");
+  await play("down", "up");
+  await quorate.succeed("down");
+  rmSync(join(quorate.stateHome, "quorate/demo/cluster.json"));
+  await play("up", "move-leader n1");
+  await quorate.succeed("kill", "n2", "n3");
+  const plan = /(?<=--apply )\w+/u.exec(await quorate.succeed("recover"))?.[0];
+  await play(`recover --apply ${plan} --lost n2,n3`);
+  await play("add-node", "move-leader n4");
+  await play(`snapshot save ${backup}`, `up --fresh -y --from ${backup}`);
+  await quorate.succeed(...HEALTHY);
+});
+
+test("up --app: a bad module is refused before a node is stopped or data is touched", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 1);
+  const refused = async (...args: string[]): Promise<string> =>
+    (await quorate.fail(2, ...args)).stderr;
+  const port = String(quorate.basePort);
+  assert.match(await refused("up", "--base-port", port, "--app", "lost.js"), /no such file/u);
+  assert.ok(!existsSync(quorate.nodeDirectory("n1")));
+  const path = ledgerWith(quorate, "ledger", "");
+  await quorate.up("-n", "1", "--app", path);
+  const transfer = await openAccounts(quorate);
+  writeFileSync(path, 'setInterval(() => {}, 1000); throw new Error("oops");');
+  assert.match(await refused("up", "--fresh", "-y"), /failed to load: oops/u);
+  assert.match(await refused("restart", "n1"), /failed to load: oops/u);
+  await transfer();
+  await quorate.succeed("kill", "n1");
+  assert.match((await quorate.fail(1, "start")).stderr, /code 2[^]*failed to load: oops/u);
+  await quorate.succeed("up", "--app", LEDGER);
+  await transfer();
+});
+
+test("a version that hashes differently passes both gates of a rolling restart, given a hashVersion", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 6);
+  const first = ledgerWith(quorate, "v1", "hash() { return this.save(); }");
+  await quorate.up("--app", first, "--http-listen", String(quorate.basePort + 3));
+  const transfer = await openAccounts(quorate);
+  await quorate.succeed("up", "--app", LEDGER);
+  await quorate.run(["restart", "n1", "--no-wait"]);
+  await until("the advice", async () =>
+    /n1 differs.*change its hashVersion/u.test((await quorate.run(["status"])).stdout),
+  );
+
+  await quorate.succeed("up", "--app", ledgerWith(quorate, "v2", "hashVersion = 1;"));
+  for (const [at, id] of ["n1", "n2", "n3"].entries()) {
+    await quorate.succeed("restart", id);
+    await transfer();
+    await quorate.succeed(...HEALTHY);
+    const url = `http://127.0.0.1:${quorate.basePort + 3 + at}/readyz`;
+    await until(`${id} to be ready`, async () => (await fetch(url)).ok);
+  }
+  const status = await quorate.succeed("status", "-o", "json");
+  assert.equal(status.match(/"applicationHash": ?"1:/gu)?.length, 3);
+});

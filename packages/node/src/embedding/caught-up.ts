@@ -1,0 +1,45 @@
+import { type ClientErrorCode, RequestError, type RequestOptions } from "@quorate/client/lib";
+import { pacedMs } from "@quorate/wire";
+import { systemClock } from "../server/system-clock.ts";
+import type { NodeLives } from "./node-lives.ts";
+
+const LEADER_WAIT_MS = 10_000;
+/** A longer timer would fire at once. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
+
+/** See `RunningNode.caughtUp`. */
+export async function caughtUp(lives: NodeLives, options?: RequestOptions): Promise<void> {
+  const { timeoutMs, signal } = options ?? {};
+  if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0)) {
+    throw failure("invalid", "timeoutMs must be a number above 0");
+  }
+  const { server } = lives;
+  if (server === null) {
+    throw lives.failure ?? failure("noLeader", "it is sealed for a recovery that has not finished");
+  }
+  const canceled = (): Error => failure("canceled", "the signal was aborted", signal?.reason);
+  if (signal?.aborted === true) throw canceled();
+  const { promise: ended, reject } = Promise.withResolvers<never>();
+  const onAbort = (): void => reject(canceled());
+  signal?.addEventListener("abort", onAbort);
+  const timer =
+    timeoutMs === undefined || timeoutMs > TIMER_MAX_MS
+      ? null
+      : systemClock.after(timeoutMs, () =>
+          reject(failure("timeout", `${timeoutMs} ms have passed`)),
+        );
+  const leaderWaitMs = timeoutMs === undefined ? pacedMs(LEADER_WAIT_MS, server.isSlow) : Infinity;
+  let isOver = false;
+  try {
+    await Promise.race([server.caughtUp(leaderWaitMs, () => isOver), ended]);
+  } finally {
+    isOver = true;
+    timer?.cancel();
+    signal?.removeEventListener("abort", onAbort);
+  }
+}
+
+function failure(code: ClientErrorCode, why: string, cause?: unknown): RequestError {
+  const message = `cannot confirm that this node has caught up: ${why}`;
+  return new RequestError(code, "notApplied", { message, cause });
+}
