@@ -177,9 +177,9 @@ export class QuorateClient extends KeySpace {
 
   /**
    * Submits a command to the application state machine that the members run beside the store, and
-   * resolves with its result once the command is committed and applied on the leader. After an
-   * error with the outcome `unknown`, the command may have been applied or still may be; only the
-   * application can tell.
+   * resolves with its result once the command is committed and applied on the leader. Like any write,
+   * it is retried through failovers and applied once. A retry gets the original reply, unless that is
+   * above 1 MiB or no longer remembered: then it fails with `invalid` and the outcome `unknown`.
    */
   apply(command: ByteSource, options: RequestOptions = {}): Promise<Uint8Array> {
     return orRejected(() => this.#parts.writes.apply(command, options));

@@ -22,6 +22,7 @@ const COMMITS = {
   "787ceaa": "787ceaa4fa5edca1072e22982e935c37380c78f3",
   "179b542": "179b542b493c3f647037944404f574c15a415060",
   "11e7bc09": "11e7bc094e4c53196d00a1685405bc804b0443b0",
+  e4499008: "e4499008e00e71029df0ccd7a1365c0be7b637b7",
 } as const;
 
 export type Release = keyof typeof COMMITS;
@@ -30,7 +31,7 @@ export type Release = keyof typeof COMMITS;
 export const RELEASES: readonly Release[] = ["787ceaa", "179b542"];
 
 const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
-const PACKAGES = ["wire", "node", "cli"] as const;
+const PACKAGES = ["wire", "client", "checker", "node", "cli"] as const;
 
 /** Programs of a release, to be run by `process.execPath`. */
 export interface ReleasedPrograms {
@@ -59,10 +60,11 @@ export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms
     build(commit, folder);
   }
   const embedding = join(folder, "packages/node/dist/embedding/index.js");
+  const inWire = join(folder, "packages/wire/dist/client/index.js");
   return {
     quorated: join(folder, "packages/node/bin/quorated.js"),
     quorate: join(folder, "packages/cli/bin/quorate.js"),
-    client: join(folder, "packages/wire/dist/client/index.js"),
+    client: existsSync(inWire) ? inWire : join(folder, "packages/client/dist/lib.js"),
     embedding: existsSync(embedding) ? embedding : null,
   };
 }
@@ -103,6 +105,7 @@ function build(commit: string, folder: string): void {
     git(["checkout-index", "--all", `--prefix=${unfinished}/packages/`], environment);
     for (const name of PACKAGES) {
       const home = join(unfinished, "packages", name);
+      if (!existsSync(home)) continue;
       stripTypes(home);
       linkDependencies(home);
     }

@@ -756,13 +756,19 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     }),
     fc.constant({ hasMoreKeys: true as const }),
   ),
-  Apply: message("Apply", { requestId: integer, command: bytes() }),
-  ApplyReply: message("ApplyReply", {
-    requestId: integer,
-    index: integer,
-    term: integer,
-    answer: bytes(),
-  }),
+  Apply: sometimesWith(
+    message("Apply", { requestId: integer, command: bytes() }),
+    record({ session: sessionOperation }),
+  ),
+  ApplyReply: sometimesWith(
+    message("ApplyReply", {
+      requestId: integer,
+      index: integer,
+      term: integer,
+      answer: bytes(),
+    }),
+    fc.constant({ coversCommands: true as const }),
+  ),
   Leases: sometimesWith(
     message("Leases", { requestId: integer }),
     fc.constant({ acceptsJoined: true as const }),
@@ -802,7 +808,10 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     leaderId: identifier,
     term: integer,
   }),
-  SessionReply: message("SessionReply", { requestId: integer, sessionId: integer, ttlMs: measure }),
+  SessionReply: sometimesWith(
+    message("SessionReply", { requestId: integer, sessionId: integer, ttlMs: measure }),
+    fc.constant({ coversCommands: true as const }),
+  ),
   ChangeMembersReply: message("ChangeMembersReply", {
     requestId: integer,
     configurationIndex: integer,

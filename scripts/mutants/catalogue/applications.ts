@@ -1,4 +1,5 @@
 import type { Mutant } from "../mutant.ts";
+import { COMMAND_MUTANTS } from "./commands.ts";
 import { VALUE_MUTANTS } from "./values.ts";
 
 const CLIENT = "packages/client/src";
@@ -39,6 +40,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
 
 /** Breaks of what the client library promises. Runs with applications find these too: see their proof. */
 export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
+  ...COMMAND_MUTANTS,
   ...VALUE_MUTANTS,
   {
     rule: "store",

@@ -40,7 +40,7 @@ testWith(
 
     await restart(n1, QUORATED);
     await site.shows(
-      /Mixed versions: .*\(reads up to format 9\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
+      /Mixed versions: .*\(reads up to format 10\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
     );
     await eventually("a refusal that names the old members", async () => {
       const { code, stderr } = await site.run("finish-upgrade", "-y");
@@ -68,15 +68,15 @@ testWith(
 
     for (const node of nodes) await restart(node, QUORATED);
     const unconfirmed = await site.run("finish-upgrade");
-    assert.match(unconfirmed.stderr, /Enable format 9\? This cannot be undone.*Add -y/u);
+    assert.match(unconfirmed.stderr, /Enable format 10\? This cannot be undone.*Add -y/u);
     const denied = await site.run("finish-upgrade", "-y", "--credentials", later.credentials);
     assert.equal(denied.code, 10, denied.stderr);
     await site.shows(/format 7 is held/u);
     await site.succeed("finish-upgrade", "-y");
     const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
     assert.deepEqual([again.isChanged, again.format], [false, 9]);
-    await until("format 9 on every node", async () =>
-      (await site.statuses()).every(({ format }) => format === 9),
+    await until("format 10 on every node", async () =>
+      (await site.statuses()).every(({ format }) => format === 10),
     );
     await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
 
@@ -85,7 +85,7 @@ testWith(
     await n3.end("SIGTERM");
     n3.launch({ program: released.quorated, mayEnd: true });
     await n3.awaitEnd();
-    assert.match(n3.lastWords, /has format 9.*reads up to 7/u);
+    assert.match(n3.lastWords, /has format 10.*reads up to 7/u);
 
     const count = await writer.stop();
     await lease.revoke();

@@ -126,9 +126,16 @@ export class CallRunner {
         this.#begin({ request, effect: request.effect, limits, owner, trace });
       } else {
         const send: SendWrite<Result> = (operation, left, writer) => {
+          const request = build(operation);
+          const isCovered = request.isCommand !== true || sessions.coversCommands;
           this.#begin({
-            request: build(operation),
-            effect: "once",
+            request: isCovered
+              ? request
+              : uncovered(
+                  build(() => null),
+                  sessions,
+                ),
+            effect: isCovered ? "once" : "write",
             limits: left,
             owner: writer,
             trace,
@@ -344,8 +351,19 @@ function closedError(): RequestError {
   return new RequestError("closed", "notApplied", { message: "the client was closed" });
 }
 
-function sessionOf({ sessionId, ttlMs }: SessionReply): OpenedSession {
-  return { sessionId, ttlMs };
+function sessionOf({ sessionId, ttlMs, coversCommands }: SessionReply): OpenedSession {
+  return { sessionId, ttlMs, coversCommands: coversCommands === true };
+}
+
+/** A command that the cluster cannot deduplicate yet. Its reply shows when the upgrade is finished. */
+function uncovered<Result>(request: CallRequest<Result>, sessions: Sessions): CallRequest<Result> {
+  return {
+    ...request,
+    read: (reply) => {
+      sessions.coversCommands ||= reply.type === "ApplyReply" && reply.coversCommands === true;
+      return request.read(reply);
+    },
+  };
 }
 
 /** Sends a write with its session id and serial number, and reports the outcome to `owner`. */

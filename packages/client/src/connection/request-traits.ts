@@ -8,6 +8,9 @@ import {
   type Transaction,
 } from "@quorate/wire";
 
+/** A node below this store level would ignore a command's session, and apply every retry. */
+const COMMAND_SESSIONS_LEVEL = 9;
+
 /** The other requests are about one node, which may belong to any cluster. */
 export function isForStore({ type }: ClientRequest): boolean {
   return type !== "Subscribe" && CLIENT_REQUESTS[type].answeredBy !== "anyNode";
@@ -16,6 +19,9 @@ export function isForStore({ type }: ClientRequest): boolean {
 export function isSupportedBy({ remoteHello }: Connection, request: ClientRequest): boolean {
   const isForwarded = request.type === "Status" && request.member !== undefined;
   if (isForwarded) return remoteHello.capabilities.includes(FORWARDING_CAPABILITY);
+  if (request.type === "Apply" && request.session !== undefined) {
+    return (remoteHello.newestLevel ?? 0) >= COMMAND_SESSIONS_LEVEL;
+  }
   return knowsRequest(remoteHello, CLIENT_REQUESTS[request.type]);
 }
 

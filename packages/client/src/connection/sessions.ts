@@ -11,13 +11,14 @@ export interface OpenedSession {
   readonly sessionId: number;
   /** The session expires after this long without activity, on the cluster's clock. */
   readonly ttlMs: number;
+  readonly coversCommands?: boolean;
 }
 
 export interface SessionsOptions {
   /** Opens a session. The call has no timeout, and ends when its last waiter gives up. */
   readonly open: () => StartedCall<OpenedSession>;
   /** Sends a keep-alive for the session. */
-  readonly keep: (sessionId: number) => Promise<unknown>;
+  readonly keep: (sessionId: number) => Promise<OpenedSession>;
   /** Closes the session in the cluster. */
   readonly end: (sessionId: number) => void;
   readonly stack: NetworkStack;
@@ -58,6 +59,8 @@ const KEEP_ALIVE_FRACTION = 1 / 3;
  * wait for a slot, and closed when idle. Writes get slots in FIFO order.
  */
 export class Sessions {
+  /** Whether they deduplicate an application's commands, as the cluster last reported. */
+  coversCommands = false;
   readonly #options: SessionsOptions;
   /** Oldest first. While writes wait, all of them are full. */
   #open: Session[] = [];
@@ -180,9 +183,10 @@ export class Sessions {
     return this.#opening;
   }
 
-  #add({ sessionId, ttlMs }: OpenedSession): void {
+  #add({ sessionId, ttlMs, coversCommands = false }: OpenedSession): void {
     // The reply arrived just before the client closed. A keep-alive would throw from a timer.
     if (this.#isClosed) return;
+    this.coversCommands = coversCommands;
     const session = new Session(sessionId);
     session.keepEvery(this.#options.stack, ttlMs * KEEP_ALIVE_FRACTION, (wasUsed) => {
       if (wasUsed || session === this.#open[0]) this.#keep(session);
@@ -193,9 +197,12 @@ export class Sessions {
   }
 
   #keep(session: Session): void {
-    this.#options.keep(session.sessionId).catch((error: unknown) => {
-      if (error instanceof RequestError && error.code === "sessionExpired") this.forget(session);
-    });
+    this.#options.keep(session.sessionId).then(
+      ({ coversCommands = false }) => (this.coversCommands = coversCommands),
+      (error: unknown) => {
+        if (error instanceof RequestError && error.code === "sessionExpired") this.forget(session);
+      },
+    );
   }
 
   #end(session: Session): void {

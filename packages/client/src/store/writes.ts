@@ -164,19 +164,20 @@ export class Writes {
     );
   }
 
-  /** Uses no session: an application's results are not cached for retries. */
   apply(command: ByteSource, options: RequestOptions): Promise<Uint8Array> {
     const bytes = valueArgument(command, "command");
     const limits = this.#calls.limitsOf(new PassedOptions(options, UNCONDITIONAL_OPTIONS));
-    return this.#calls.call(
-      bytes.byteLength,
-      limits,
-      callRequest("Apply", {
+    return this.#calls.write(bytes.byteLength, limits, (operation) => ({
+      ...callRequest("Apply", {
         verb: "command",
-        fields: () => ({ command: bytes }),
+        fields: () => {
+          const session = operation();
+          return session === null ? { command: bytes } : { command: bytes, session };
+        },
         read: ({ answer }) => answer.slice(),
       }),
-    );
+      isCommand: true,
+    }));
   }
 
   /** Runs `write` with the put, which is attached to a lease if the options have a TTL. */

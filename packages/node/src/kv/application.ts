@@ -8,8 +8,11 @@
  * buffer that you returned.
  */
 export interface Application {
-  /** Applies a committed command and returns the reply for its sender. */
-  apply(command: Uint8Array): Uint8Array;
+  /**
+   * Applies a committed command and returns the reply for its sender. A node always passes one
+   * context: write `apply(command, { index, timeMs })`. Your own calls may leave it out.
+   */
+  apply(command: Uint8Array, ...context: CommandContext[]): Uint8Array;
   /** Returns the whole state, for a snapshot. */
   save(): Uint8Array;
   /** Replaces the whole state with one that {@link Application.save} returned on any member. */
@@ -25,4 +28,15 @@ export interface Application {
    * same number are compared. From 0, the default, to 31.
    */
   readonly hashVersion?: number;
+}
+
+/** Where and when a command entered the log. It is the same on every member and on every replay. */
+export interface CommandContext {
+  /** The index of its log entry. It grows with every command, but has gaps. */
+  readonly index: number;
+  /**
+   * The leader's clock when it proposed the command, in ms since 1970. It goes back if that clock
+   * does, or if the next leader's is behind. It is 0 in a log from before data format 9.
+   */
+  readonly timeMs: number;
 }

@@ -7,6 +7,7 @@ import type { OwnerId, Rights } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
 import type {
   AccessCommand,
+  ApplicationCommand,
   ClientCommand,
   CommandEnvelope,
   KeyChange,
@@ -22,7 +23,7 @@ import type { Changed } from "./store-change.ts";
 import { changeStore, refusedChange, replyToDuplicate } from "./store-change.ts";
 import { countSteps } from "./transaction/transaction-check.ts";
 
-type Change = KeyChange | StoreChange;
+type Change = KeyChange | StoreChange | (ApplicationCommand & CommandEnvelope);
 
 /** The work of decoding, validating, judging and replying to one command, or one step of it. */
 const STEP_WORK = 60;
@@ -107,12 +108,12 @@ export class ClientCommands {
       case "leaseKeepAlive":
         return this.#keepLeases(command.leaseIds);
       case "application":
+        return command.session === null || !hasFeature(this.#state, "commandSessions")
+          ? this.#change({ ...command, session: null }).reply
+          : this.#changeOnce(command, command.session);
       case "changeAccess": {
         const refusal = this.#refuse(command);
-        if (refusal !== null) return this.#refusal(refusal);
-        return command.kind === "application"
-          ? this.#applyToApplication(command.command)
-          : this.#changeAccess(command);
+        return refusal === null ? this.#changeAccess(command) : this.#refusal(refusal);
       }
     }
   }
@@ -159,6 +160,7 @@ export class ClientCommands {
   #change(command: Change): Changed {
     const refusal = this.#refuse(command);
     if (refusal !== null) return refusedChange(this.#state, refusal, this.#entry);
+    if (command.kind === "application") return this.#applyToApplication(command);
     this.#state.stampUser(this.#rights);
     return changeStore(this.#state, command, this.#entry, this.#owner);
   }
@@ -219,12 +221,21 @@ export class ClientCommands {
     return { kind: "leasesKept", revision, ttls, ...(refusals.size > 0 ? { refusals } : {}) };
   }
 
-  #applyToApplication(command: Uint8Array): KvResult {
-    const { revision } = this.#state;
-    const answer = this.#application().apply(command);
-    return answer === null
-      ? { kind: "applicationAnswer", revision, answer: new Uint8Array(0), isMalformed: true }
-      : { kind: "applicationAnswer", revision, answer };
+  #applyToApplication(sent: ApplicationCommand & CommandEnvelope): Changed {
+    const { revision, sessions } = this.#state;
+    const { index, term } = this.#entry;
+    const answer = this.#application().apply(sent.command, {
+      index,
+      timeMs: sent.proposedAtMs ?? 0,
+    });
+    if (answer !== null && sent.session !== null) sessions.replies.add(index, answer);
+    return {
+      kept: { kind: "commandApplied", revision, at: { index, term } },
+      reply:
+        answer === null
+          ? { kind: "applicationAnswer", revision, answer: new Uint8Array(0), isMalformed: true }
+          : { kind: "applicationAnswer", revision, answer },
+    };
   }
 
   #changeAccess({ changes, wallClockMs = 0 }: AccessCommand): KvResult {
@@ -260,6 +271,7 @@ const RESULT_KINDS: Readonly<Record<Change["kind"], ChangeResult["kind"]>> = {
   compact: "compacted",
   leaseGrant: "leaseGranted",
   leaseRevoke: "leaseRevoked",
+  application: "commandApplied",
 };
 
 /**

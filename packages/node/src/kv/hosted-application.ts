@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { inspect, types } from "node:util";
 import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
-import type { Application } from "./application.ts";
+import type { Application, CommandContext } from "./application.ts";
 
 /**
  * The store's only access to an application. It shares no memory with the application, validates
@@ -34,10 +34,10 @@ export class HostedApplication {
    * Returns null if the reply is not bytes. The command ran to completion, so only its sender is
    * affected.
    */
-  apply(command: Uint8Array): Uint8Array | null {
+  apply(command: Uint8Array, context: CommandContext): Uint8Array | null {
     this.#hash = null;
     // The command is a view of the log entry, which is still to be stored and sent to followers.
-    const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command)));
+    const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command), context));
     return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
   }
 

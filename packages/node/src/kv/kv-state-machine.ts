@@ -433,6 +433,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.sessions.extraReplies;
   }
 
+  /** The size of the application's replies that are remembered for retries. */
+  get replyBytes(): number {
+    return this.#state.sessions.replies.sizeBytes;
+  }
+
   /** Whether the session stores a reply to this write, which makes the write a retry. */
   hasReplyTo(operation: SessionOperation): boolean {
     return this.#state.sessions.responseTo(operation) !== undefined;

@@ -2,7 +2,12 @@ import type { EntryId, LogEntry, SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type { OwnerId } from "./access/rights.ts";
 import { hasFeature } from "./primitives/features.ts";
-import type { KeyChange, StoreChange, TransactionChange } from "./commands/kv-command.ts";
+import type {
+  ApplicationCommand,
+  KeyChange,
+  StoreChange,
+  TransactionChange,
+} from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./state/kv-state.ts";
 import { tooManyLeases } from "./state/lease-table.ts";
@@ -84,10 +89,15 @@ export function refusedChange(
 export function replyToDuplicate(
   state: KvState,
   known: ChangeResult,
-  command: KeyChange | StoreChange,
+  command: KeyChange | StoreChange | ApplicationCommand,
 ): KvResult {
   const { revision } = known;
   if (known.kind === "refused") return { kind: "refusal", revision, refusal: { code: known.code } };
+  if (known.kind === "commandApplied") {
+    const answer = state.sessions.replies.get(known.at.index);
+    if (answer === undefined) return known;
+    return { kind: "applicationAnswer", revision, answer, original: known.at };
+  }
   if (known.kind !== "txn" || command.kind !== "txn") return known;
   const start = startOfRepeat(state, known, state.clusterTimeMs);
   const outcome = start === null ? null : runOf(state, command, start).finish();

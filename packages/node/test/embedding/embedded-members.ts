@@ -97,7 +97,7 @@ export class EmbeddedMembers {
 
 /** Sends commands one after the other. */
 export async function send({ client }: RunningNode, count: number, bytes = 0): Promise<void> {
-  // A command is not retried when its leader goes, so first find one that commits.
+  // Older releases do not retry a command when its leader goes, so first find one that commits.
   await client.leases(PATIENT);
   for (let sent = 0; sent < count; sent += 1) await client.apply(new Uint8Array(bytes), PATIENT);
 }

@@ -27,6 +27,7 @@ const CASES: readonly (readonly [
 ])[] = [
   ["versions before level 2", 1, [format.TAG_VERSIONS], /has no versions/u],
   ["etcd's API before level 6", 5, [format.TAG_ETCD_API], /lacks etcd's API/u],
+  ["replies before level 9", 8, [format.TAG_REPLY], /has no replies/u],
   ["authors before level 8", 7, [format.TAG_AUTHORS], /has no authors/u],
   ["a gap between epochs", 3, [...epoch(1), ...epoch(3)], /epochs are out of order/u],
   ["lease 0", 2, lease(0), /lease id is zero/u],

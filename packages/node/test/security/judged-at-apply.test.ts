@@ -82,6 +82,27 @@ test("Rule 7: compaction, application commands and access changes each need thei
   assert.equal(applied.length, 2);
 });
 
+test("Rule 7: a retried command gets its first verdict, and nobody else gets its reply", () => {
+  let count = 0;
+  const apply = (): Uint8Array => Uint8Array.of(++count);
+  const store = new SecuredStore(
+    new KvStateMachine({ apply, save: () => bytes(""), load: () => undefined }),
+  );
+  store.apply(null, { kind: "upgrade", level: 9 });
+  const ann = store.addUser("ann");
+  const session = store.openSession(ann);
+  const send = (sender: Principal, serial: number): string =>
+    verdictOf(store.apply(sender, SAMPLES.application, { ...session, serial }));
+  assert.equal(send(ann, 1), "permissionDenied");
+  store.change({ kind: "grantRole", user: "ann", role: "application" });
+  assert.deepEqual([send(ann, 1), send(ann, 2)], ["permissionDenied", "applicationAnswer"]);
+  store.change({ kind: "revokeRole", user: "ann", role: "application" });
+  assert.deepEqual(
+    [send(ann, 2), send(ADMIN, 2), count],
+    ["applicationAnswer", "sessionExpired", 1],
+  );
+});
+
 test("Rule 7: each change of a shared entry is judged for its own user, who is encoded once", () => {
   const store = new SecuredStore();
   store.addUser("ann", ["write", "a"]);

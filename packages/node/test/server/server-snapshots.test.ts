@@ -3,12 +3,8 @@ import { test } from "node:test";
 import { ALL_KEYS, QuorateClient } from "@quorate/client/lib";
 import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import type { NodeConfig } from "../../src/config/node-config.ts";
-import {
-  FORMAT_LEVEL_1,
-  FORMAT_LEVEL_8,
-  MAGIC,
-  PREAMBLE_BYTES,
-} from "../../src/kv/encoding/snapshot-format.ts";
+import { MAGIC, PREAMBLE_BYTES } from "../../src/kv/encoding/snapshot-format.ts";
+import { formatOf, NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import type { PersistBatch } from "../../src/raft/index.ts";
 import { openDirectory } from "../../src/server/open-directory.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
@@ -84,10 +80,14 @@ test("server: a snapshot of another version, or of another store, is refused wit
     return bytes;
   };
   const cases = [
-    [preamble(MAGIC, FORMAT_LEVEL_1 - 1), "otherFormat", /another version.*Start the node with/u],
-    [preamble(MAGIC, FORMAT_LEVEL_8 + 1), "otherFormat", /another version.*Start the node with/u],
+    [preamble(MAGIC, formatOf(1) - 1), "otherFormat", /another version.*Start the node with/u],
     [
-      preamble(1, FORMAT_LEVEL_1),
+      preamble(MAGIC, formatOf(NEWEST_LEVEL) + 1),
+      "otherFormat",
+      /another version.*Start the node with/u,
+    ],
+    [
+      preamble(1, formatOf(1)),
       "damaged",
       /not a snapshot of a key-value store.*replace this node/u,
     ],

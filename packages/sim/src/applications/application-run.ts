@@ -10,9 +10,12 @@ import { settled, SimProgram } from "../clients/sim-program.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
 import { checkBusyHolder } from "./busy-holder.ts";
+import { CommandLedger } from "./command-ledger.ts";
 import { Deployment } from "./deployment.ts";
 import { checkOutages } from "./outage-check.ts";
+import { SimApplication } from "./sim-application.ts";
 import { SimCache } from "./sim-cache.ts";
+import { SimCommander } from "./sim-commander.ts";
 import { SimMirrorUser } from "./sim-mirror-user.ts";
 import { SimServices } from "./sim-services.ts";
 import { SimWriter } from "./sim-writer.ts";
@@ -20,6 +23,8 @@ import { checkSlowMember } from "./slow-member.ts";
 import type { Stage } from "../machine/stage.ts";
 import { checkTightBudget } from "./tight-budget.ts";
 import { ValueUsers } from "./value-users.ts";
+
+type Writer = SimWriter | SimCommander;
 
 const LIVENESS_LIMIT_MS = 30_000;
 /** 2 s leases and the operator's actions need a longer fault phase than a plan provides. */
@@ -36,7 +41,8 @@ const CALM_TURNS = 15;
  */
 export async function runApplications(stage: Stage, plan: SimulationPlan): Promise<void> {
   stage.coverage.add("applicationRuns");
-  const { cluster, neighbour } = deploy(stage, plan);
+  const commands = new CommandLedger();
+  const { cluster, neighbour } = deploy(stage, plan, commands);
   const deployments = [cluster, neighbour];
   let ledger = new LockLedger();
   let permits = new PermitLedger();
@@ -50,11 +56,12 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   const program = (name: string, endpoints = cluster.endpoints, sessions = true): SimProgram =>
     new SimProgram(name, stage, stage.random.fork(name), { endpoints, sessions });
   const mixed = stage.random.fork("mixed").shuffle([...cluster.endpoints, ...neighbour.endpoints]);
-  const writers = [
+  const writers: Writer[] = [
     program("w1"),
     program("w2", cluster.endpoints.slice(-1), false),
     program("w3", mixed),
   ].map((one) => new SimWriter(one, () => deployments.flatMap(({ lineages }) => lineages)));
+  writers.push(new SimCommander(program("a1"), commands));
   const caches = ["c1", "c2"].map((name) => new SimCache(program(name), cluster));
   const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
   const services = new SimServices(program);
@@ -164,13 +171,26 @@ async function checkMissingFounder(stage: Stage): Promise<void> {
   await stage.runUntil(() => isDone, LIVENESS_LIMIT_MS);
 }
 
-function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbour", Deployment> {
+function deploy(
+  stage: Stage,
+  plan: SimulationPlan,
+  commands: CommandLedger,
+): Record<"cluster" | "neighbour", Deployment> {
   const random = stage.random.fork("deployments");
   const size = plan.configuration.voters.length;
-  const cluster = new Deployment(stage, {
+  const cluster: Deployment = new Deployment(stage, {
     name: "main",
     hosts: nodeNames(size === 1 ? 1 : Math.min(5, Math.max(3, size - 1))),
     storeLimits: plan.store?.limits ?? STORE_LIMITS,
+    applicationOf: () =>
+      new SimApplication((execution) => {
+        // The node would take a violation for a failure of its application.
+        try {
+          commands.executed(cluster.lineages.length, execution);
+        } catch (error) {
+          stage.promises.failed(error);
+        }
+      }),
   });
   const clusterId = random.pick(["main", "other"]);
   const neighbour = new Deployment(stage, { name: "neighbour", hosts: ["other"], clusterId });
@@ -183,7 +203,7 @@ function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbo
 /** Every writer must get a write acknowledged, and every lock user must get `turns` turns. */
 async function requireProgress(
   stage: Stage,
-  writers: readonly SimWriter[],
+  writers: readonly Writer[],
   lockers: readonly (SimLockUser | SimPermitUser)[],
   turns: number,
 ): Promise<void> {

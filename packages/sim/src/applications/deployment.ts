@@ -12,7 +12,7 @@ import type { NodeSettings, ServingNode } from "../machine/node-settings.ts";
 import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 
 export interface DeploymentOptions extends Partial<
-  Pick<NodeSettings, "storeLimits" | "issuer" | "budgetBytes">
+  Pick<NodeSettings, "storeLimits" | "issuer" | "budgetBytes" | "applicationOf">
 > {
   readonly name: string;
   /** Where n1, n2, … run. */

@@ -51,7 +51,8 @@ export class SimLife {
     data.snapshots.keepOnly(lastIncludedIndex, lastIncludedTerm);
     this.storage = this.#createStorage(random.fork("disk"));
     data.identity.started(this.storage.bootNumber);
-    this.machine = world.parts.createStateMachine?.() ?? new KvStateMachine();
+    this.machine =
+      world.parts.createStateMachine?.() ?? new KvStateMachine(settings.applicationOf?.(boot));
     const ingredients = this.#ingredients();
     this.fabric =
       world.streams === null ? messageFabric(ingredients) : streamFabric(ingredients, joining);

@@ -73,7 +73,10 @@ export const STORE_REQUESTS: {
     compactRevision: parts.revision(),
     session: sessions.operation(),
   }),
-  Apply: (parts) => ({ command: parts.value() }),
+  Apply: (parts, sessions) => ({
+    command: parts.value(),
+    session: sessions.operation() ?? undefined,
+  }),
   LeaseGrant: (parts, sessions) => ({
     leaseId: parts.lease(),
     ttlMs: parts.leaseTtlMs(),

@@ -4,7 +4,7 @@ import * as t from "./codec/schema.ts";
 
 /** Identifies a write within its session, so that it takes effect once however often it is sent. */
 export interface SessionOperation extends t.Of<typeof OPERATION> {}
-const OPERATION = t.tuple("session", {
+export const OPERATION = t.tuple("session", {
   sessionId: t.integer,
   /** The write's sequence number in the session: 1, 2, 3, … A retry keeps its number. */
   serial: t.integer,

@@ -158,7 +158,8 @@ export interface CommandEnvelope {
   readonly principal?: Principal | null;
   /**
    * From level 8 on: the leader's wall clock when it proposed the entry, in whole ms since 1970. It is
-   * recorded, and decides nothing. A list has one for all of its changes.
+   * recorded and passed to the application, but decides nothing in the store.
+   * A list has one for all of its changes.
    */
   readonly proposedAtMs?: number;
 }

@@ -50,6 +50,8 @@ export type ChangeResult = {
   | { readonly kind: "compacted"; readonly revision: number }
   | { readonly kind: "leaseGranted"; readonly revision: number; readonly ttlMs: number }
   | { readonly kind: "leaseRevoked"; readonly revision: number }
+  /** The application got the command. A duplicate has this result if the reply is not remembered. */
+  | { readonly kind: "commandApplied"; readonly revision: number }
   | {
       /** The store rejected the change. Nothing changed. */
       readonly kind: "refused";
@@ -70,6 +72,8 @@ export type ReplyResult =
       readonly kind: "applicationAnswer";
       readonly revision: number;
       readonly answer: Uint8Array;
+      /** For a duplicate: the original entry. */
+      readonly original?: EntryId;
       /** The application returned something other than bytes. */
       readonly isMalformed?: true;
     }

@@ -9,24 +9,20 @@
  * one the trailer; between them records and sessions come in any order, each once. The trailer's
  * state hash is recomputed on restore. In format 3 it is computed from the stored CRCs of the
  * values; the block CRCs protect the values themselves.
+ *
+ * Each store level has its format (`formatOf`):
+ *
+ *    2  holds only the newest value of each key
+ *    3  adds leases, and all versions that are not compacted
+ *    4  adds epochs
+ *    5  has the same records: the number alone records the store's level
+ *    6  adds users and roles, and the owners of sessions and leases
+ *    7  adds values of up to 1.5 MiB, and TAG_ETCD_API; revision 1 may have no change
+ *    8  adds TAG_COMPACTED_DELETES
+ *    9  adds a stamp to the row of each version, and TAG_AUTHORS
+ *   10  adds responses to an application's commands, and TAG_REPLY
  */
 export const MAGIC = 0x514b5653;
-/** Holds only the newest value of each key. */
-export const FORMAT_LEVEL_1 = 2;
-/** Adds leases, and all versions that are not compacted. */
-export const FORMAT_LEVEL_2 = 3;
-/** Format 3 with epochs. */
-export const FORMAT_LEVEL_3 = 4;
-/** The same records as format 4. The number alone records the store's level. */
-export const FORMAT_LEVEL_4 = 5;
-/** Format 5 with users and roles, and the owners of sessions and leases. */
-export const FORMAT_LEVEL_5 = 6;
-/** Format 6 with values of up to 1.5 MiB, and {@link TAG_ETCD_API}. Revision 1 may have no change. */
-export const FORMAT_LEVEL_6 = 7;
-/** Format 7 with {@link TAG_COMPACTED_DELETES}. */
-export const FORMAT_LEVEL_7 = 8;
-/** Format 8 with a stamp in the row of each version, and {@link TAG_AUTHORS}. */
-export const FORMAT_LEVEL_8 = 9;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
 /** Maximum size of a block: the target size, plus one record of the maximum size. */
@@ -87,6 +83,9 @@ export const TAG_COMPACTED_DELETES = 12;
  * number of authors. Each author, in ascending order: u32 number, u8 length, name (see `Authors`).
  */
 export const TAG_AUTHORS = 13;
+/** From format 10 on, a reply of the application, the oldest first: u64 index, u32 length, bytes. */
+export const TAG_REPLY = 14;
+export const REPLY_RECORD_BYTES = 13;
 /** From format 6 on, a session record and a lease record end with their owner, a u64. */
 export const OWNER_BYTES = 8;
 /** Trailer: u64 keys, u64 sessions, 16 characters of the state's hash. */

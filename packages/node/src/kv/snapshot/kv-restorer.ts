@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { EPOCHS_MAX, SequenceMap } from "@quorate/wire";
-import { hasFeature } from "../primitives/features.ts";
+import { formatOf, hasFeature, NEWEST_LEVEL } from "../primitives/features.ts";
 import type { StateRestorer } from "../../ports/state-machine.ts";
 import { readRecords } from "../access/access-codec.ts";
 import { AccessState } from "../access/access-state.ts";
@@ -18,14 +18,6 @@ import type { RecordReader } from "../encoding/record-reader.ts";
 import { responseOf } from "../state/session-table.ts";
 import { damaged, KvSnapshotError } from "../encoding/snapshot-error.ts";
 import {
-  FORMAT_LEVEL_1,
-  FORMAT_LEVEL_2,
-  FORMAT_LEVEL_3,
-  FORMAT_LEVEL_4,
-  FORMAT_LEVEL_5,
-  FORMAT_LEVEL_6,
-  FORMAT_LEVEL_7,
-  FORMAT_LEVEL_8,
   MAGIC,
   STAMPED_ROW_BYTES,
   TAG_ACCESS,
@@ -37,6 +29,7 @@ import {
   TAG_HEADER,
   TAG_KEY,
   TAG_LEASE,
+  TAG_REPLY,
   TAG_SESSION,
   TAG_TRAILER,
   TAG_VERSIONS,
@@ -150,6 +143,9 @@ export class KvRestorer implements StateRestorer {
           if (!hasFeature(this.#state, "stamps")) throw damaged("its format has no authors");
           readAuthors(reader, this.#state);
           break;
+        case TAG_REPLY:
+          this.#readReply(reader);
+          break;
         case TAG_SESSION:
           this.#readSession(reader);
           break;
@@ -245,6 +241,13 @@ export class KvRestorer implements StateRestorer {
     this.#state.leases.add({ id, ttlMs, endsAtMs, owner: this.#readOwner(reader) });
   }
 
+  #readReply(reader: RecordReader): void {
+    if (!hasFeature(this.#state, "commandSessions")) throw damaged("its format has no replies");
+    const [index, reply] = [reader.safeInteger(), reader.bytes(reader.u32())];
+    if (index > this.#state.appliedIndex) throw damaged("it has a reply to a later command");
+    if (this.#onLoaded !== null) this.#state.sessions.replies.add(index, new Uint8Array(reply));
+  }
+
   #readSession(reader: RecordReader): void {
     const session = {
       id: reader.safeInteger(),
@@ -318,13 +321,8 @@ function levelOf(view: DataView): StoreLevel {
     throw new KvSnapshotError("foreign", "the data is not a snapshot of a key-value store");
   }
   const version = view.getUint32(4);
-  if (version === FORMAT_LEVEL_1) return 1;
-  if (version === FORMAT_LEVEL_2) return 2;
-  if (version === FORMAT_LEVEL_3) return 3;
-  if (version === FORMAT_LEVEL_4) return 4;
-  if (version === FORMAT_LEVEL_5) return 5;
-  if (version === FORMAT_LEVEL_6) return 6;
-  if (version === FORMAT_LEVEL_7) return 7;
-  if (version === FORMAT_LEVEL_8) return 8;
+  for (let level = 1; level <= NEWEST_LEVEL; level++) {
+    if (version === formatOf(level)) return level as StoreLevel;
+  }
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
 }

@@ -1,5 +1,5 @@
-import type { Epoch } from "@quorate/wire";
-import { hasFeature } from "../primitives/features.ts";
+import type { Epoch, LogIndex } from "@quorate/wire";
+import { formatOf, hasFeature } from "../primitives/features.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import type { AccessState } from "../access/access-state.ts";
 import type { OwnerId } from "../access/rights.ts";
@@ -18,19 +18,12 @@ import {
   APPLICATION_RECORD_BYTES,
   BLOCK_TARGET_MAX_BYTES,
   EPOCH_RECORD_BYTES,
-  FORMAT_LEVEL_1,
-  FORMAT_LEVEL_2,
-  FORMAT_LEVEL_3,
-  FORMAT_LEVEL_4,
-  FORMAT_LEVEL_5,
-  FORMAT_LEVEL_6,
-  FORMAT_LEVEL_7,
-  FORMAT_LEVEL_8,
   KEY_RECORD_BYTES,
   LEASE_RECORD_BYTES,
   MAGIC,
   OWNER_BYTES,
   PREAMBLE_BYTES,
+  REPLY_RECORD_BYTES,
   RESPONSE_BYTES,
   SESSION_RECORD_BYTES,
   STAMP_AT,
@@ -42,6 +35,7 @@ import {
   TAG_HEADER,
   TAG_KEY,
   TAG_LEASE,
+  TAG_REPLY,
   TAG_SESSION,
   TAG_TRAILER,
   TAG_VERSIONS,
@@ -60,17 +54,6 @@ const KEYS_PER_READ_MAX = 16 * 1024;
 const FIRST_BLOCK_BYTES = 4 * 1024;
 /** The smallest possible key. */
 const FIRST_KEY: Uint8Array = new Uint8Array(1);
-
-const FORMATS = {
-  1: FORMAT_LEVEL_1,
-  2: FORMAT_LEVEL_2,
-  3: FORMAT_LEVEL_3,
-  4: FORMAT_LEVEL_4,
-  5: FORMAT_LEVEL_5,
-  6: FORMAT_LEVEL_6,
-  7: FORMAT_LEVEL_7,
-  8: FORMAT_LEVEL_8,
-};
 
 /**
  * A snapshot of the store at one revision, written while newer entries are applied. Versions are
@@ -98,6 +81,8 @@ export class KvSnapshot implements StateSnapshot {
   readonly #digest: string;
   readonly #sessionCount: number;
   readonly #sessions: Iterator<Session>;
+  /** The unwritten replies, newest first. */
+  readonly #replies: (readonly [LogIndex, Uint8Array])[];
   readonly #leases: readonly OwnedLease[];
   #nextLease = 0;
   /** Sessions that were last active before this index are already written. */
@@ -138,7 +123,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#moment = { revision, sub: Infinity };
     this.#compactRevision = compactRevision;
     this.#isLevel1 = !hasFeature(state, "mvcc");
-    this.#format = FORMATS[level];
+    this.#format = formatOf(level);
     this.#access = hasFeature(state, "access") ? state.access : null;
     this.#epochs = state.epochs;
     this.#servesEtcd = state.servesEtcd;
@@ -156,6 +141,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#onEnd = onEnd;
     this.#appliedIndex = appliedIndex;
     this.#sessionCount = sessions.count;
+    this.#replies = sessions.replies.list().toReversed();
     this.#sessions = sessions.byActivity();
     this.#leases = leases.copy();
     this.#application = this.#isLevel1 ? null : application;
@@ -189,6 +175,7 @@ export class KvSnapshot implements StateSnapshot {
     const { versions, sessions } = this.#state;
     versions.endReading();
     sessions.beforeChange = sessions.beforeChange.filter((keep) => keep !== this.#beforeChange);
+    this.#replies.length = 0;
     this.#preimages.length = 0;
     this.#onEnd();
   }
@@ -237,6 +224,11 @@ export class KvSnapshot implements StateSnapshot {
 
   #writeSessions(block: BlockBuilder, target: number): void {
     while (block.bodyBytes < target) {
+      const reply = this.#replies.pop();
+      if (reply !== undefined) {
+        writeReply(block, ...reply);
+        continue;
+      }
       const next = this.#sessions.next();
       // Sessions are ordered by activity: once one was active after the snapshot began, so were the
       // rest.
@@ -451,6 +443,14 @@ function writeLease(block: BlockBuilder, { id, ttlMs, endsAtMs }: Lease): void {
   block.view.setUint32(at + 5, leaseLow);
   setSafeInteger(block.view, at + 9, ttlMs);
   setSafeInteger(block.view, at + 17, endsAtMs);
+}
+
+function writeReply(block: BlockBuilder, index: LogIndex, reply: Uint8Array): void {
+  const at = block.reserve(REPLY_RECORD_BYTES);
+  block.view.setUint8(at, TAG_REPLY);
+  setSafeInteger(block.view, at + 1, index);
+  block.view.setUint32(at + 9, reply.length);
+  block.append(reply);
 }
 
 function writeSession(block: BlockBuilder, session: Session): void {

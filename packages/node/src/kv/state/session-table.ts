@@ -4,6 +4,7 @@ import type { OwnerId } from "../access/rights.ts";
 import { NO_OWNER } from "../access/rights.ts";
 import type { ChangeResult } from "../commands/kv-result.ts";
 import type { HashSums, StateHash } from "../primitives/state-hash.ts";
+import { ReplyCache } from "./reply-cache.ts";
 import { ASSURED_REPLIES } from "./store-limits.ts";
 
 /**
@@ -71,6 +72,7 @@ export interface Moment {
  * only on the entries: its time is the timestamps that leaders write into the log.
  */
 export class SessionTable {
+  readonly replies: ReplyCache = new ReplyCache();
   /** Least recently active first. */
   #sessions = new Map<number, LiveSession>();
   readonly #hash: StateHash;
@@ -231,12 +233,23 @@ export class SessionTable {
     this.#extraReplies -= extraRepliesOf(session);
     // The common case: `ackedBelow` has advanced by one.
     if (ackedBelow - before <= responses.size) {
-      for (let serial = before; serial < ackedBelow; serial++) responses.delete(serial);
+      for (let serial = before; serial < ackedBelow; serial++) this.#drop(session, serial);
     } else {
-      for (const [serial] of responses.entries()) if (serial < ackedBelow) responses.delete(serial);
+      for (const [serial] of responses.entries()) {
+        if (serial < ackedBelow) this.#drop(session, serial);
+      }
     }
     this.#extraReplies += extraRepliesOf(session);
     if (this.#sessions.size > UNTRIMMED_SESSIONS) responses.trim();
+  }
+
+  #drop({ responses }: LiveSession, serial: number): void {
+    if (this.replies.sizeBytes > 0) this.#dropReply(responses.get(serial));
+    responses.delete(serial);
+  }
+
+  #dropReply(response: ChangeResult | undefined): void {
+    if (response?.kind === "commandApplied") this.replies.delete(response.at.index);
   }
 
   #add(session: LiveSession): void {
@@ -262,6 +275,7 @@ export class SessionTable {
   #remove(session: LiveSession): void {
     for (const keep of this.beforeChange) keep(session);
     this.#sessions.delete(session.id);
+    for (const [, response] of session.responses.entries()) this.#dropReply(response);
     this.#extraReplies -= extraRepliesOf(session);
     if (session === this.#latest) this.#latest = null;
     this.#unhash(session);
@@ -314,7 +328,8 @@ function extraRepliesOf({ responses }: Session): number {
 /** A response encoded as numbers, for the hash and for snapshots. */
 export interface ResponseFields {
   /**
-   * 1 put, 2 deleted, 3 conditionFailed, 4 txn, 5 compacted, 6 leaseGranted, 7 leaseRevoked, 8 refused.
+   * 1 put, 2 deleted, 3 conditionFailed, 4 txn, 5 compacted, 6 leaseGranted, 7 leaseRevoked, 8 refused,
+   * 9 commandApplied.
    */
   readonly kind: number;
   readonly revision: number;
@@ -347,6 +362,8 @@ export function responseFields(response: ChangeResult): ResponseFields {
       return { kind: 7, revision, detail: 0, ...at };
     case "refused":
       return { kind: 8, revision, detail: REFUSALS.indexOf(response.code), ...at };
+    case "commandApplied":
+      return { kind: 9, revision, detail: 0, ...at };
   }
 }
 
@@ -354,7 +371,7 @@ export function responseFields(response: ChangeResult): ResponseFields {
 export function responseOf(fields: ResponseFields): ChangeResult | null {
   const { kind, revision, detail, index, term } = fields;
   const at = { index, term };
-  if (detail > 1 && [1, 2, 4, 5, 7].includes(kind)) return null;
+  if (detail > 1 && [1, 2, 4, 5, 7, 9].includes(kind)) return null;
   switch (kind) {
     case 1:
       return { kind: "put", revision, created: detail === 1, at };
@@ -374,6 +391,8 @@ export function responseOf(fields: ResponseFields): ChangeResult | null {
       const code = REFUSALS[detail];
       return code === undefined ? null : { kind: "refused", revision, code, at };
     }
+    case 9:
+      return { kind: "commandApplied", revision, at };
     default:
       return null;
   }

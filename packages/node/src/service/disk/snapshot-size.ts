@@ -29,7 +29,7 @@ export class SnapshotSize {
     const rowBytes = (keyCount + oldVersions.oldVersionCount) * ROW_BYTES;
     const pairBytes = payloadBytes + oldVersions.oldVersionBytes;
     const allBytes = rowBytes + pairBytes + leaseCount * LEASE_RECORD_BYTES + applicationBytes;
-    return allBytes - (this.#isCurrent ? this.#replacedBytes : 0);
+    return allBytes + this.#store.replyBytes - (this.#isCurrent ? this.#replacedBytes : 0);
   }
 
   /**

@@ -52,7 +52,7 @@ export class StoreQuota {
   #refuseReply(request: WriteRequest): Refusal | null {
     const { extraReplies } = this.#allowances;
     if (this.#store.extraReplies < extraReplies) return null;
-    const session = "session" in request ? request.session : null;
+    const session = "session" in request ? (request.session ?? null) : null;
     if (session === null || session.serial - session.ackedBelow < ASSURED_REPLIES) return null;
     if (this.#store.hasReplyTo(session)) return null;
     const message =

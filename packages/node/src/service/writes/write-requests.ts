@@ -156,7 +156,7 @@ export class WriteRequests {
   }
 
   #settle(waiter: Waiter, outcome: ProposalOutcome<KvResult>): void {
-    const { clock, telemetry } = this.#node;
+    const { clock, telemetry, store } = this.#node;
     const { reply, requestId, leaseId, proposedMs } = waiter;
     if (outcome.kind !== "applied") {
       const { code, leaderId, kind } = outcome;
@@ -164,7 +164,7 @@ export class WriteRequests {
       return;
     }
     if (proposedMs !== null) telemetry.noteCommit(clock.nowMs() - proposedMs);
-    const built = replyFor(requestId, leaseId, outcome);
+    const built = replyFor(requestId, leaseId, outcome, store);
     reply("type" in built ? built : errorReply(this.#node, requestId, built));
   }
 
@@ -188,6 +188,10 @@ export class WriteRequests {
         code: "invalid",
         message: "the cluster has no custom state machine to apply the command to",
       };
+    }
+    if (type === "Apply" && request.session !== undefined && driver.live.role === "leader") {
+      // Members would ignore the session, although the sender relies on it.
+      return hasFeature(store, "commandSessions") ? null : { code: "notUpgraded" };
     }
     if (
       type === "OpenSession" &&
@@ -289,7 +293,7 @@ function changeOf(request: BatchableRequest, principal: Principal | null): Liste
 }
 
 function sessionOf(request: WriteRequest): SessionOperation | null {
-  return "session" in request ? request.session : null;
+  return "session" in request ? (request.session ?? null) : null;
 }
 
 /** The outcome is not `notApplied`, because a retry would apply the command twice. */
@@ -299,6 +303,19 @@ const MALFORMED_REPLY: Refusal = {
   message: "the command was applied, but the application's apply() did not return a Uint8Array",
 };
 
+const FORGOTTEN_REPLY: Refusal = {
+  code: "invalid",
+  outcome: "unknown",
+  message:
+    "the command was applied, but its reply was lost, and is too large or too old to be remembered: do not send it again",
+};
+
+function coverageOf(store: MemberParts["store"]): { readonly coversCommands?: true } {
+  return store.hasApplication && hasFeature(store, "commandSessions")
+    ? { coversCommands: true }
+    : {};
+}
+
 function conditionRefusal(found: number): Refusal {
   const state =
     found === 0
@@ -307,7 +324,12 @@ function conditionRefusal(found: number): Refusal {
   return { code: "conditionFailed", message: `the condition is false: ${state}` };
 }
 
-function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): ClientReply | Refusal {
+function replyFor(
+  requestId: RequestId,
+  leaseId: LeaseId,
+  applied: Applied,
+  store: MemberParts["store"],
+): ClientReply | Refusal {
   const { result } = applied;
   const { revision } = result;
   switch (result.kind) {
@@ -322,7 +344,7 @@ function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
     case "sessionOpened":
     case "sessionKept": {
       const { sessionId, ttlMs } = result;
-      return { type: "SessionReply", requestId, sessionId, ttlMs };
+      return { type: "SessionReply", requestId, sessionId, ttlMs, ...coverageOf(store) };
     }
     case "sessionClosed":
       return { type: "SessionReply", requestId, sessionId: result.sessionId, ttlMs: 0 };
@@ -344,9 +366,18 @@ function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
     }
     case "applicationAnswer": {
       if (result.isMalformed === true) return MALFORMED_REPLY;
-      const { index, term } = applied;
-      return { type: "ApplyReply", requestId, index, term, answer: result.answer };
+      const { index, term } = result.original ?? applied;
+      return {
+        type: "ApplyReply",
+        requestId,
+        index,
+        term,
+        answer: result.answer,
+        ...coverageOf(store),
+      };
     }
+    case "commandApplied":
+      return FORGOTTEN_REPLY;
     case "compacted":
       return { type: "CompactReply", requestId, revision };
     case "leaseGranted":

@@ -67,6 +67,10 @@ export class SessionLedger {
         this.#verdicts.set(index, verdict);
         return verdict.kind === "first";
       }
+      case "application":
+        // It keeps its session alive. The simulated application checks the rest.
+        if (command.session !== null) this.#classify({ index, term }, command.session);
+        return false;
       case "changes":
       case "mixedChanges":
       case "leaseKeepAlive":
@@ -74,7 +78,6 @@ export class SessionLedger {
       case "upgrade":
       case "beginEpoch":
       case "markEtcdApi":
-      case "application":
       case "changeAccess":
         return false;
     }

@@ -23,7 +23,7 @@ import {
   transactionFields,
 } from "../codec/transaction.ts";
 import { STORE_CAPABILITY } from "../hello.ts";
-import { SESSION } from "../session.ts";
+import { OPERATION, SESSION } from "../session.ts";
 import type { KeyValue, RangeSelection } from "../store.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
@@ -375,8 +375,18 @@ export type CompactReply = ReplyOf<typeof Compact>;
 /** A command for the application that the members run alongside the store. */
 export const Apply = define(
   { ...STORE_WRITE, permission: "application" },
-  message("Apply", 0x59, { command: t.bytes }),
-  message("ApplyReply", 0x69, { index: t.integer, term: t.integer, answer: t.bytes }),
+  message("Apply", 0x59, {
+    command: t.bytes,
+    /** Send it only after a reply with `coversCommands`: releases up to 0.3.0 ignore it. */
+    session: t.optional(OPERATION, null),
+  }),
+  message("ApplyReply", 0x69, {
+    index: t.integer,
+    term: t.integer,
+    answer: t.bytes,
+    /** As in SessionReply. */
+    coversCommands: t.flag,
+  }),
 );
 export type ApplyRequest = RequestOf<typeof Apply>;
 export type ApplyReply = ReplyOf<typeof Apply>;

@@ -12,6 +12,8 @@ const REPLY = message("SessionReply", 0x35, {
   sessionId: t.integer,
   /** The session expires after being idle for this long. 0 means that it has ended. */
   ttlMs: t.number,
+  /** The cluster has an application, and its sessions deduplicate Apply. */
+  coversCommands: t.flag,
 });
 
 /** Opens a session. A retry may open a second one, and the unused one expires. */

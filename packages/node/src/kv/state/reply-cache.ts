@@ -1,0 +1,52 @@
+import type { LogIndex } from "@quorate/wire";
+
+export const REPLY_MAX_BYTES: number = 1024 * 1024;
+export const REPLIES_MAX_BYTES: number = 16 * 1024 * 1024;
+/** A reply's array, its buffer and its place in the map. */
+const OVERHEAD_BYTES = 512;
+
+/**
+ * The application's replies that clients have not acknowledged, by the index of their commands.
+ *
+ * Only the session decides whether a command is applied, so dropping a reply is always safe. For the
+ * same reason the state hash leaves them out: two versions of an application may reply differently,
+ * and offline tools have no application at all.
+ */
+export class ReplyCache {
+  /** Oldest first. */
+  readonly #replies = new Map<LogIndex, Uint8Array>();
+  #sizeBytes = 0;
+
+  /** With overhead, so it is 0 only without replies. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  get(index: LogIndex): Uint8Array | undefined {
+    return this.#replies.get(index);
+  }
+
+  /** Oldest first. The replies are shared, and must not be modified. */
+  list(): (readonly [LogIndex, Uint8Array])[] {
+    return [...this.#replies];
+  }
+
+  /** The oldest replies make room: most belong to idle or dead clients, which will not retry. */
+  add(index: LogIndex, reply: Uint8Array): void {
+    if (reply.length > REPLY_MAX_BYTES || this.#replies.has(index)) return;
+    this.#replies.set(index, reply);
+    this.#sizeBytes += reply.length + OVERHEAD_BYTES;
+    if (this.#sizeBytes <= REPLIES_MAX_BYTES) return;
+    for (const oldest of this.#replies.keys()) {
+      this.delete(oldest);
+      if (this.#sizeBytes <= REPLIES_MAX_BYTES) return;
+    }
+  }
+
+  delete(index: LogIndex): void {
+    const reply = this.#replies.get(index);
+    if (reply === undefined) return;
+    this.#replies.delete(index);
+    this.#sizeBytes -= reply.length + OVERHEAD_BYTES;
+  }
+}

@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuorateClient } from "@quorate/client/lib";
+import { assertCounts, EmbeddedMembers, PATIENT } from "./embedded-members.ts";
+import { countIn, FATAL, FatalCounters } from "./lost-reply.ts";
+
+test("commands: one whose leader stops before it replies is applied once, with the same context everywhere", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const counters = new FatalCounters();
+  const nodes = await members.startThree(() => ({ counter: counters.create() }));
+  const client = new QuorateClient({ endpoints: Object.values(members.founders), ...PATIENT });
+  t.after(() => client.close());
+  const beforeMs = Date.now();
+  counters.isArmed = true;
+  assert.equal(countIn(await client.apply(FATAL)), 2);
+  const { index, timeMs } = counters.contexts.get(2) ?? assert.fail();
+  assert.ok(timeMs >= beforeMs && timeMs <= Date.now());
+  assert.ok(index > (counters.contexts.get(1)?.index ?? Infinity));
+
+  const failed = await Promise.race(nodes.map((node) => node.failed.then(() => node)));
+  await failed.stop();
+  const restarted = await members.start(failed.id, { counter: counters.create() });
+  await assertCounts([restarted, ...nodes.filter((node) => node !== failed)], 2);
+});

@@ -1,0 +1,41 @@
+import { RequestError } from "@quorate/client/lib";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { CommandLedger } from "./command-ledger.ts";
+
+const PAUSE_MEAN_MS = 120;
+
+/** Sends unique commands to the application, one or two at a time. */
+export class SimCommander {
+  readonly program: SimProgram;
+  writes = 0;
+  readonly #ledger: CommandLedger;
+  #sent = 0;
+  #isActive = true;
+
+  constructor(program: SimProgram, ledger: CommandLedger) {
+    this.program = program;
+    this.#ledger = ledger;
+    program.run(() => this.#work());
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  async #work(): Promise<void> {
+    const { random } = this.program;
+    while (this.#isActive) {
+      await Promise.all(Array.from({ length: random.pick([1, 2]) }, () => this.#send()));
+      await this.program.sleep(random.exponential(PAUSE_MEAN_MS));
+    }
+  }
+
+  async #send(): Promise<void> {
+    const { client, name, world } = this.program;
+    const id = `${name}-${++this.#sent}`;
+    const result = await settled(client.apply(id));
+    world.trace.record("command", name, result instanceof RequestError ? result.code : id);
+    this.#ledger.settled(id, result);
+    if (!(result instanceof RequestError)) this.writes += 1;
+  }
+}
