@@ -136,7 +136,8 @@ function linkDependencies(home: string): void {
   const { dependencies = {} } = JSON.parse(readFileSync(join(home, "package.json"), "utf8")) as {
     readonly dependencies?: Readonly<Record<string, string>>;
   };
-  for (const name of Object.keys(dependencies)) {
+  // The client bundles wire, and so does not list it.
+  for (const name of new Set([...Object.keys(dependencies), "@quorate/wire"])) {
     const link = join(home, "node_modules", name);
     mkdirSync(dirname(link), { recursive: true });
     const [scope, own = ""] = name.split("/");

@@ -36,7 +36,16 @@ async function soleMember(folder: string): Promise<NodeOptions> {
 
 test("restoreFrom: keys, leases and the application's state return, and history and sessions do not", async (t) => {
   const restoreFrom = join(temporaryFolder(t), "backup.snap");
-  const application = (): Journal => new Journal();
+  const indexes = new Set<number>();
+  const application = (): Journal => {
+    const journal = new Journal();
+    const apply = journal.apply.bind(journal);
+    journal.apply = (command, context?: { index: number }): Uint8Array => {
+      indexes.add(context?.index ?? 0);
+      return apply(command);
+    };
+    return journal;
+  };
   await using old = await startCluster({ size: 1, application });
   await old.client.apply("saved", PATIENT);
   const lease = await old.client.grantLease(600_000, PATIENT);
@@ -58,6 +67,11 @@ test("restoreFrom: keys, leases and the application's state return, and history 
     code: "compacted",
   });
   assert.equal(Buffer.from(await client.apply("+", PATIENT)).toString(), "saved+");
+  // An id that is taken from the index stays unique.
+  assert.deepEqual(
+    [...indexes].map((index) => index > header.index),
+    [false, true],
+  );
   await client.revokeLease(lease.id, PATIENT);
   assert.equal((await client.get("leased", PATIENT)).found, null);
 });

@@ -34,7 +34,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
-  Hello: 27,
+  Hello: 28,
   HelloRefused: 7,
   HistoryUpdate: 4,
   AppendEntries: 9,
@@ -58,6 +58,9 @@ const LENGTHS: Readonly<Record<string, number>> = {
   Range: 8,
   OpenBackup: 4,
   RangeReply: 9,
+  Apply: 4,
+  ApplyReply: 6,
+  SessionReply: 5,
 };
 
 /** What stands for the fields at the end that a message may be without. */
@@ -67,6 +70,8 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "ErrorReply") return [null, null, null];
   if (type === "OpenBackup") return [false];
   if (type === "ReadEntriesReply") return [null];
+  if (type === "Apply") return [null];
+  if (type === "ApplyReply" || type === "SessionReply") return [false];
   if (type === "Pong") return [0];
   if (type === "HistoryUpdate" || type === "AppendEntries") return [null];
   if (type === "HelloRefused") return [null, false, false];
@@ -96,6 +101,7 @@ function defaultsOf(type: string): readonly unknown[] {
         null,
         null,
         0,
+        false,
       ]
     : defaults;
 }
