@@ -113,6 +113,11 @@ export const PROOFS: readonly Proof[] = [
     whole: { minutes: 2.5, command: ["exhaustion.ts"] },
   },
   {
+    name: "large-state",
+    what: "an application of 500 MB: snapshots cost no election, and a new member needs only one",
+    whole: { minutes: 3, command: ["test.ts", "--long", "large-application"] },
+  },
+  {
     name: "long",
     what: "the tests that have a long form: power cuts, large states, the course's labs, the stories",
     whole: { minutes: 25, command: ["test.ts", "--long", ...LONG] },

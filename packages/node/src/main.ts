@@ -11,7 +11,7 @@ import { helpText } from "./config/help.ts";
 import type { NodeConfig } from "./config/node-config.ts";
 import { claimApplication, resetApplication } from "./embedding/application-claim.ts";
 import { loadApplication } from "./embedding/application-module.ts";
-import type { Application } from "./kv/application.ts";
+import type { AnyApplication } from "./kv/application.ts";
 import { takeOverCollections } from "./kv/memory/dropped-memory.ts";
 import { type LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination, readableOnTerminal } from "./reports/log.ts";
@@ -102,7 +102,7 @@ async function run(given: NodeConfig): Promise<void> {
 interface Current {
   /** Null while it starts or waits. */
   server: QuorateServer | null;
-  application?: Application;
+  application?: AnyApplication;
 }
 
 /** Starts the server, and once more whenever a recovery has sealed it. */
@@ -115,10 +115,10 @@ async function serve(
   current.server = null;
   const waiting = new AbortController();
   try {
-    if (current.application !== undefined) resetApplication(current.application);
+    if (current.application !== undefined) await resetApplication(current.application);
     else if (config.app !== undefined) {
       current.application = await loadApplication(config.app);
-      claimApplication(current.application);
+      await claimApplication(current.application);
     }
     const starting: Promise<QuorateServer> = startServer(config, {
       ...(current.application === undefined ? {} : { application: current.application }),

@@ -87,7 +87,7 @@ export class DriverSnapshots {
       random: options.random,
       logBytes: options.logBytes,
       snapshotBytes: () => this.#storedBytes,
-      awaitedBytes: () => this.#sender.awaitedBytes,
+      awaitedBytes: (dueIndex) => this.#sender.awaitedBytes(dueIndex),
       onTaken: (name, work) => this.#taken(name, work),
       onRejected: (name, reason) => this.#reject(null, name, reason),
     });
@@ -167,6 +167,11 @@ export class DriverSnapshots {
     this.#storedBytes = this.#readSize();
     this.#sender.stored(point, view);
     if (this.#awaited?.lastIncludedIndex === point.lastIncludedIndex) this.#install(point);
+  }
+
+  /** Nothing listens at the address of `peer`. */
+  peerDown(peer: NodeId): void {
+    this.#sender.peerDown(peer);
   }
 
   applied(entry: LogEntry): void {

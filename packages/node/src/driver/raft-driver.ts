@@ -518,6 +518,7 @@ export class RaftDriver<Result> {
     if (refused) {
       this.#wake();
       this.#core.peerDown(peer);
+      this.#snapshots.peerDown(peer);
       this.#scheduleStep();
     }
   }

@@ -91,18 +91,57 @@ export class SnapshotRestorer {
   }
 
   #take(restoring: Restoring, chunk: Uint8Array): void {
-    const { reader, restorer, startedMs, done } = restoring;
+    const { reader, restorer } = restoring;
     restoring.bytes += chunk.length;
     restoring.chunks += 1;
     const isLast = chunk.length === 0 || restoring.bytes === reader.totalBytes;
     // The disk fills the other buffer meanwhile.
     if (!isLast) this.#readChunk(restoring, restoring.bytes);
     if (chunk.length > 0) restorer.write(chunk);
-    if (!isLast) return;
+    if (isLast) this.#loadApplication(restoring);
+  }
+
+  #loadApplication(restoring: Restoring): void {
+    const { clock } = this.#options;
+    const { reader, restorer } = restoring;
+    const loading = restorer.loadApplication?.(contentOf(reader), clock) ?? null;
+    if (loading === null) {
+      this.#finish(restoring);
+      return;
+    }
+    // A failure is thrown from a port's callback, like any other.
+    void Promise.allSettled([loading]).then(([outcome]) =>
+      clock.soon(() => {
+        if (this.#restoring !== restoring) reader.close();
+        else if (outcome.status === "fulfilled") this.#finish(restoring);
+        else throw outcome.reason;
+      }),
+    );
+  }
+
+  #finish(restoring: Restoring): void {
+    const { reader, restorer, startedMs, done } = restoring;
     reader.close();
     this.#restoring = null;
     restorer.finish();
     const durationMs = this.#options.clock.nowMs() - startedMs;
     done(reader.name, { bytes: restoring.bytes, durationMs });
+  }
+}
+
+/** Reads a snapshot on demand. Each chunk is valid until the next. */
+export async function* contentOf(
+  reader: SnapshotReader,
+  onRead?: (bytes: number) => void,
+): AsyncIterable<Uint8Array> {
+  const buffer = new Uint8Array(Math.min(INSTALL_CHUNK_BYTES, reader.totalBytes));
+  const read = (offset: number): Promise<Uint8Array> =>
+    new Promise((resolve) => reader.read(offset, buffer, resolve));
+  for (let offset = 0; offset < reader.totalBytes;) {
+    const chunk = await read(offset);
+    if (chunk.length === 0) return;
+    offset += chunk.length;
+    onRead?.(chunk.length);
+    yield chunk;
   }
 }

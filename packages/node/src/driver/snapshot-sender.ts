@@ -26,6 +26,8 @@ interface Awaited {
   readonly bytes: number;
   /** The leader's last index when the follower had received the snapshot. */
   readonly throughIndex: LogIndex;
+  /** Its process has ended since, so silence does not mean that it is busy loading. */
+  hasExited: boolean;
 }
 
 /** Resend intervals without a reply after which compaction no longer waits for a follower. */
@@ -42,10 +44,11 @@ export class SnapshotSender {
   /** Followers that need a snapshot that is not durable yet. */
   readonly #waiting = new Set<NodeId>();
   /**
-   * Followers that have their snapshot, but not yet the log after it. One that is silent for too
-   * long is dropped.
+   * Followers that have received a snapshot. They acknowledge it, and maybe later entries, before
+   * they load it, and no message tells when that is done. So they count for the rest of the term.
    */
-  readonly #catchingUp = new Map<NodeId, Awaited>();
+  readonly #served = new Map<NodeId, Awaited>();
+  #view: RaftView | null = null;
   #stored: SnapshotPoint;
   #nextSendMs = 0;
   #pause: Timer | null = null;
@@ -57,19 +60,38 @@ export class SnapshotSender {
   }
 
   /**
-   * Size of the largest snapshot that this leader is sending, or has sent to a follower that is
-   * still catching up on the log after it. Null if there is none; silent followers do not count.
+   * Size of the largest snapshot that this leader is sending, or has sent to a follower that still
+   * lacks the log up to `dueIndex`. Null if there is none. A silent follower counts only if it has the
+   * whole snapshot, because loading that may block its event loop.
    */
-  get awaitedBytes(): number | null {
-    const timeoutTicks = this.#timeoutTicks;
+  awaitedBytes(dueIndex: LogIndex): number | null {
+    const view = this.#view;
+    if (view === null) return null;
     const sizes = [...this.#transfers.values()]
       .filter(
-        ({ isHeard, isRefused, silentTicks }) =>
-          isHeard && !isRefused && silentTicks < timeoutTicks,
+        ({ isHeard, isRefused, isStored, silentTicks, lastIncludedIndex }) =>
+          (isHeard && !isRefused && silentTicks < this.#timeoutTicks) ||
+          (isStored && logContinuesFrom(lastIncludedIndex, view)),
       )
-      .map(({ progress }) => progress.totalBytes)
-      .concat([...this.#catchingUp.values()].map(({ bytes }) => bytes));
+      .map(({ progress }) => progress.totalBytes);
+    for (const [id, { term, bytes, throughIndex, hasExited }] of this.#served) {
+      const peer = view.peers.find((one) => one.id === id);
+      if (term !== view.currentTerm || peer === undefined || peer.state === "snapshot") {
+        this.#served.delete(id);
+        continue;
+      }
+      // Entries in flight do not count: they may be lost with their connection.
+      const isAwaited = hasExited
+        ? peer.matchIndex < throughIndex && peer.silentTicks < this.#timeoutTicks
+        : peer.matchIndex < Math.max(throughIndex, dueIndex);
+      if (isAwaited && logContinuesFrom(peer.matchIndex, view)) sizes.push(bytes);
+    }
     return sizes.length === 0 ? null : Math.max(...sizes);
+  }
+
+  peerDown(peer: NodeId): void {
+    const served = this.#served.get(peer);
+    if (served !== undefined) served.hasExited = true;
   }
 
   get isSending(): boolean {
@@ -114,7 +136,8 @@ export class SnapshotSender {
    * no longer the leader. Obsolete transfers restart with the latest snapshot.
    */
   observe(view: RaftView): void {
-    if (this.#transfers.size + this.#waiting.size + this.#catchingUp.size === 0) return;
+    this.#view = view;
+    if (this.#transfers.size + this.#waiting.size === 0) return;
     const useless: NodeId[] = [];
     for (const [peer, transfer] of this.#transfers) {
       const { term } = transfer;
@@ -122,7 +145,7 @@ export class SnapshotSender {
         this.#end(peer);
       } else if (!needsSnapshot(view, peer)) {
         const bytes = transfer.progress.totalBytes;
-        this.#catchingUp.set(peer, { term, bytes, throughIndex: view.lastLogIndex });
+        this.#served.set(peer, { term, bytes, throughIndex: view.lastLogIndex, hasExited: false });
         this.#end(peer);
       } else {
         transfer.isHeard = isResponsive(view, peer);
@@ -134,9 +157,6 @@ export class SnapshotSender {
     const [first, ...others] = useless;
     for (const peer of others) this.request(peer, view);
     if (first !== undefined) this.request(first, view);
-    for (const [peer, awaited] of this.#catchingUp) {
-      if (!isCatchingUp(view, peer, awaited, this.#timeoutTicks)) this.#catchingUp.delete(peer);
-    }
     for (const peer of this.#waiting) {
       if (!needsSnapshot(view, peer)) this.#waiting.delete(peer);
     }
@@ -154,7 +174,7 @@ export class SnapshotSender {
   stop(): void {
     for (const peer of this.#transfers.keys()) this.#end(peer);
     this.#waiting.clear();
-    this.#catchingUp.clear();
+    this.#served.clear();
     this.#pause?.cancel();
     this.#pause = null;
   }
@@ -242,29 +262,6 @@ export class SnapshotSender {
 
 function needsSnapshot(view: RaftView, peer: NodeId): boolean {
   return view.peers.some(({ id, state }) => id === peer && state === "snapshot");
-}
-
-/**
- * Whether this node is still the leader of `term`, and `peer` has not yet acknowledged
- * `throughIndex`. Entries in flight do not count: they may be lost with their connection and have
- * to be resent.
- */
-function isCatchingUp(
-  view: RaftView,
-  peer: NodeId,
-  { term, throughIndex }: Awaited,
-  timeoutTicks: number,
-): boolean {
-  return (
-    term === view.currentTerm &&
-    view.peers.some(
-      ({ id, state, matchIndex, silentTicks }) =>
-        id === peer &&
-        state !== "snapshot" &&
-        matchIndex < throughIndex &&
-        silentTicks < timeoutTicks,
-    )
-  );
 }
 
 function isResponsive(view: RaftView, peer: NodeId): boolean {

@@ -1,12 +1,16 @@
 import { types } from "node:util";
-import type { Application } from "../kv/application.ts";
-import { HostedApplication } from "../kv/hosted-application.ts";
+import type { AnyApplication } from "../kv/application.ts";
+import { loadCopy, saveCopy } from "../kv/application-copy.ts";
+import { systemClock } from "../server/system-clock.ts";
 
-const REQUIRED_METHODS = ["apply", "save", "load"] as const;
+const INSTEAD: Readonly<Record<string, string>> = {
+  save: ", or a generator of chunks",
+  load: ": to load asynchronously, replace it with loadChunks",
+};
 
-const inUse = new WeakSet<Application>();
+const inUse = new WeakSet<AnyApplication>();
 /** The state that each object had before its first node started. Null: it could not be saved. */
-const initialStates = new WeakMap<Application, Uint8Array | null>();
+const initialStates = new WeakMap<AnyApplication, Uint8Array[] | null>();
 
 /**
  * Reserves `application` for one node and returns the function that releases it. A node replays its log
@@ -15,53 +19,52 @@ const initialStates = new WeakMap<Application, Uint8Array | null>();
  * @throws TypeError when it is not a valid application, is in use, or cannot be reset.
  * @throws ApplicationError when the reset fails.
  */
-export function claimApplication(application: Application): () => void {
+export async function claimApplication(application: AnyApplication): Promise<() => void> {
   validate(application);
   if (inUse.has(application)) {
     throw new TypeError(
       "this application object is in use by a running node: give each node its own",
     );
   }
+  inUse.add(application);
+  try {
+    await resetApplication(application);
+  } catch (error) {
+    inUse.delete(application);
+    throw error;
+  }
+  return () => inUse.delete(application);
+}
+
+/** Returns a claimed application to its initial state, which the first call records. */
+export async function resetApplication(application: AnyApplication): Promise<void> {
   const initialState = initialStates.get(application);
   if (initialState === null) {
     throw new TypeError(
       "this application object was used before and cannot be reset: pass a new one",
     );
   }
-  if (initialState === undefined) initialStates.set(application, trySave(application));
-  else new HostedApplication(application).load(initialState);
-  inUse.add(application);
-  return () => inUse.delete(application);
-}
-
-/** Returns a claimed application to its initial state, for another start of the same node. */
-export function resetApplication(application: Application): void {
-  inUse.delete(application);
-  claimApplication(application);
+  if (initialState === undefined) {
+    // A failing `save` does not prevent the first start, because no snapshot is due yet.
+    initialStates.set(application, await saveCopy(application, systemClock).catch(() => null));
+  } else await loadCopy(application, initialState, systemClock);
 }
 
 /** @throws TypeError */
-export function validate(application: Application): void {
-  const methods = (application ?? {}) as Partial<Record<keyof Application, unknown>>;
-  const optional = methods.hash === undefined ? [] : (["hash"] as const);
-  for (const name of [...REQUIRED_METHODS, ...optional]) {
+export function validate(application: AnyApplication): void {
+  const methods = Object(application) as Record<string, unknown>;
+  const load = "load" in methods || !("loadChunks" in methods) ? "load" : "loadChunks";
+  const optional = methods["hash"] === undefined ? [] : (["hash"] as const);
+  for (const name of ["apply", "save", load, ...optional]) {
     const method = methods[name];
     if (typeof method !== "function") throw new TypeError(`application.${name} must be a function`);
+    if (name === "loadChunks" || (name === "save" && types.isGeneratorFunction(method))) continue;
     if (types.isAsyncFunction(method) || types.isGeneratorFunction(method)) {
-      throw new TypeError(`application.${name} must be synchronous`);
+      throw new TypeError(`application.${name} must be synchronous${INSTEAD[name] ?? ""}`);
     }
   }
   const { hashVersion = 0 } = application;
   if (!Number.isInteger(hashVersion) || hashVersion < 0 || hashVersion > 31) {
     throw new TypeError("application.hashVersion must be a whole number from 0 to 31");
-  }
-}
-
-/** A failing `save` does not prevent the first start, because no snapshot is due yet. */
-function trySave(application: Application): Uint8Array | null {
-  try {
-    return new HostedApplication(application).save();
-  } catch {
-    return null;
   }
 }

@@ -1,7 +1,7 @@
 import { statSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { ConfigError } from "../config/config-error.ts";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 import { validate } from "./application-claim.ts";
 
 const EXPORT = "export default () => new MyApplication()";
@@ -12,7 +12,7 @@ const EXPORT = "export default () => new MyApplication()";
  *
  * @throws ConfigError
  */
-export async function loadApplication(path: string): Promise<Application> {
+export async function loadApplication(path: string): Promise<AnyApplication> {
   const attempt = async <T>(what: string, remedy: string, step: () => T): Promise<Awaited<T>> => {
     try {
       return await step();
@@ -35,7 +35,7 @@ export async function loadApplication(path: string): Promise<Application> {
   return await attempt("does not provide an application", EXPORT, async () => {
     if (exported === undefined) throw new Error("it has no default export");
     const created = typeof exported === "function" ? await (exported as () => unknown)() : exported;
-    validate(created as Application);
-    return created as Application;
+    validate(created as AnyApplication);
+    return created as AnyApplication;
   });
 }

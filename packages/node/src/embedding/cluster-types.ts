@@ -1,5 +1,5 @@
 import type { QuorateClient } from "@quorate/client/lib";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 import type { RunningNode } from "./start-node.ts";
 
 export interface ClusterOptions {
@@ -15,7 +15,7 @@ export interface ClusterOptions {
   /** Whether the nodes also serve etcd's API, on free ports. Default: false. */
   readonly etcd?: boolean;
   /** Creates the application for each node. */
-  readonly application?: () => Application;
+  readonly application?: () => AnyApplication;
   /** A backup from which the cluster gets its first data. */
   readonly restoreFrom?: string;
   /** Called when a node has stopped by itself, as for `startNode`. Default for daemons: a process warning. */

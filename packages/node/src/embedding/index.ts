@@ -1,7 +1,12 @@
 /** The exports of `quorate/node`, for running nodes inside your own process. */
 export type { ApplicationErrorCode } from "../kv/application-error.ts";
 export { ApplicationError } from "../kv/application-error.ts";
-export type { Application, CommandContext } from "../kv/application.ts";
+export type {
+  AnyApplication,
+  Application,
+  CommandContext,
+  StreamingApplication,
+} from "../kv/application.ts";
 export type { ClusterOptions, DaemonCluster, TestCluster } from "./cluster-types.ts";
 export { startCluster } from "./start-cluster.ts";
 export type { NodeOptions } from "./node-options.ts";

@@ -1,5 +1,5 @@
 import type { Credentials } from "@quorate/client/lib";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 
 export interface NodeOptions {
   /** Name of this node. Names cannot be reused within a cluster. */
@@ -28,7 +28,7 @@ export interface NodeOptions {
    */
   readonly restoreFrom?: string;
   /** Your own state machine, which all members run alongside the key-value store. */
-  readonly application?: Application;
+  readonly application?: AnyApplication;
   /**
    * Serves `/metrics`, `/livez` and `/readyz` at this `host:port`, or at this port of the node's own
    * host. Port 0 picks a free one. Default: the setting `http-listen`, or no HTTP.

@@ -67,7 +67,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const application =
     config.app === undefined ? options.application : await loadApplication(config.app);
   await using resources = new AsyncDisposableStack();
-  if (application !== undefined) resources.defer(claimApplication(application));
+  if (application !== undefined) resources.defer(await claimApplication(application));
   const destination = openDestination(config);
   resources.defer(() => destination.close());
   const log = createLogger(config, destination);
@@ -90,7 +90,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     {
       onFailure: options.onFailure ?? reportUnhandled,
       launch: async (signal) => {
-        if (application !== undefined) resetApplication(application);
+        if (application !== undefined) await resetApplication(application);
         // The previous server has closed its certificate.
         const fresh = await openTlsMaterial(config, { clock: systemClock, log });
         return await launch(config, options, { ...means, tls: fresh, signal });

@@ -2,8 +2,11 @@ import type { OriginId, RestorePlan } from "@quorate/wire";
 import { QuorateError } from "@quorate/wire";
 import { BackupDecoder } from "@quorate/wire/backup";
 import { refuseForMemory } from "@quorate/wire/founding";
-import type { Application } from "../kv/application.ts";
-import { HostedApplication } from "../kv/hosted-application.ts";
+import type { AnyApplication } from "../kv/application.ts";
+import { borrowApplication, loadCopy } from "../kv/application-copy.ts";
+import { ApplicationReader } from "../kv/snapshot/application-records.ts";
+import { queueOf } from "../kv/snapshot/saved-chunks.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { KvState } from "../kv/state/kv-state.ts";
 import { noteDropped } from "../kv/memory/dropped-memory.ts";
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
@@ -17,7 +20,8 @@ const CHUNK_BYTES = 1024 * 1024;
 
 /** What a node has that a backup may need. */
 export interface RestoreMeans {
-  readonly application?: Application | undefined;
+  readonly application?: AnyApplication | undefined;
+  readonly clock: Clock;
   readonly hasCertificate: boolean;
   /** Default: none. */
   readonly memoryLimitBytes?: number | undefined;
@@ -33,11 +37,12 @@ class UnfitBackupError extends QuorateError {
 export class BackupLoader {
   readonly #plan: RestorePlan;
   readonly #means: RestoreMeans;
-  readonly #restorer = new KvRestorer((state, application) => {
-    this.#loaded = { state, application };
+  readonly #application = new ApplicationReader();
+  readonly #restorer = new KvRestorer((state) => (this.#loaded = state), {
+    reader: this.#application,
   });
   readonly #decoder = new BackupDecoder((content) => this.#restorer.write(content));
-  #loaded: { readonly state: KvState; readonly application: Uint8Array | null } | null = null;
+  #loaded: KvState | null = null;
 
   constructor(plan: RestorePlan, means: RestoreMeans) {
     this.#plan = plan;
@@ -66,7 +71,8 @@ export class BackupLoader {
     if (id !== backupId) throw new UnfitBackupError("it is not the backup that was announced");
     finishBackupContent(this.#restorer, header);
     assert(this.#loaded !== null, "the restorer finished without a state");
-    const { state, application } = this.#loaded;
+    const state = this.#loaded;
+    const application = this.#restorer.hasApplication ? this.#application.chunks : null;
     if (revision <= state.revision) {
       throw new UnfitBackupError(`its revision ${state.revision} is not below ${revision}`);
     }
@@ -75,7 +81,11 @@ export class BackupLoader {
         "it is from a cluster that requires TLS: start the nodes with a cluster key (quorate up --secure)",
       );
     }
-    if (application !== null) tryApplication(means.application, application);
+    if (application !== null && means.application === undefined) {
+      throw new UnfitBackupError(
+        "it holds the state of an application: restore it on nodes that embed that application",
+      );
+    }
     // Index 0 would mean that there is no snapshot.
     const [index, term] = [Math.max(1, header.index), Math.max(1, header.term)];
     beginLineage(state, revision, index);
@@ -87,25 +97,27 @@ export class BackupLoader {
     const first = { origin, index, term, stateHash: state.digest() };
     return { first, chunks: chunksOf(state, application) };
   }
-}
 
-/** Leaves the application as it was, because this restore may still be abandoned. */
-function tryApplication(application: Application | undefined, state: Uint8Array): void {
-  if (application === undefined) {
-    throw new UnfitBackupError(
-      "it holds the state of an application: restore it on nodes that embed that application",
-    );
-  }
-  const before = new HostedApplication(application).save();
-  try {
-    new HostedApplication(application).load(state);
-  } finally {
-    new HostedApplication(application).load(before);
+  /**
+   * Call after {@link finish}, before its chunks are read. Verifies that the application can load
+   * its state, and leaves it as it was, because this restore may still be abandoned.
+   */
+  async tryApplication(
+    counted: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>,
+  ): Promise<void> {
+    const { application, clock } = this.#means;
+    if (application === undefined || !this.#restorer.hasApplication) return;
+    const chunks = counted(this.#application.chunks);
+    await borrowApplication(application, clock, () => loadCopy(application, chunks, clock));
   }
 }
 
-function* chunksOf(state: KvState, application: Uint8Array | null): Iterable<Uint8Array> {
-  const snapshot = new KvSnapshot(state, application, () => undefined);
+function* chunksOf(state: KvState, application: Uint8Array[] | null): Iterable<Uint8Array> {
+  const snapshot = new KvSnapshot(
+    state,
+    application === null ? null : queueOf(application),
+    () => undefined,
+  );
   try {
     for (let chunk; (chunk = snapshot.read(CHUNK_BYTES)) !== null;) yield chunk;
   } finally {

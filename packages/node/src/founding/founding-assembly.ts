@@ -4,7 +4,7 @@ import type { Listener, ListenOptions, NetworkStack } from "@quorate/wire/net";
 import { NativeClients } from "../api/native/native-clients.ts";
 import { MemoryBudget } from "../budget/memory-budget.ts";
 import { budgetWithin } from "../config/memory-quota.ts";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { Log } from "../reports/log.ts";
@@ -41,7 +41,7 @@ export interface WaitingOptions extends AutoJoinOptions {
   readonly memoryLimitBytes?: number | undefined;
   readonly sealed?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];
-  readonly application?: Application | undefined;
+  readonly application?: AnyApplication | undefined;
 }
 
 export interface WaitingAssembly {

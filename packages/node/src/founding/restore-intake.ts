@@ -77,6 +77,8 @@ export class RestoreIntake {
     const write = async (): Promise<void> => {
       try {
         if (this.#attempt !== attempt || stage.state?.origin === origin) return;
+        await loader.tryApplication((tried) => this.#counted(attempt, tried));
+        if (this.#attempt !== attempt) return;
         await stage.write(first, this.#counted(attempt, chunks));
         log.info({ backup: plan.backupId, stateHash: first.stateHash }, "has verified the backup");
       } catch (error) {

@@ -5,6 +5,7 @@ import type { LogIndex } from "@quorate/wire";
 
 import type { Application } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshotError } from "../kv/encoding/snapshot-error.ts";
 import { unusableSnapshot } from "../server/unusable-snapshot.ts";
 import { stagedPath } from "../storage/directory/staged-restore.ts";
@@ -49,7 +50,8 @@ export async function replayState(
   const application = new AbsentApplication();
   const store = new KvStateMachine(application);
   const { lastIncludedIndex } = log.snapshot;
-  if (lastIncludedIndex > 0) await load(store, directory, log, (share) => onProgress(share / 2));
+  const hasState =
+    lastIncludedIndex > 0 && (await load(store, directory, log, (share) => onProgress(share / 2)));
   const index = Math.max(lastIncludedIndex, log.hardState.commitIndex);
   let differsAt: LogIndex | null = null;
   for (const entry of log.entries) {
@@ -68,25 +70,27 @@ export async function replayState(
     keys: store.keyCount,
     leases: store.leaseCount,
     storeBytes: store.payloadBytes,
-    hasApplication: application.hasReplied || application.hasState,
+    hasApplication: application.hasReplied || hasState,
     stateHash: application.hasReplied ? null : store.stateHash(),
     differsAt,
   };
 }
 
+/** Returns whether the snapshot also has an application's state. */
 async function load(
   store: KvStateMachine,
   directory: string,
   log: StoredLog,
   onProgress: OnProgress,
-): Promise<void> {
-  const restorer = store.restore();
+): Promise<boolean> {
+  const restorer = store.restore("storeOnly") as KvRestorer;
   await checkSnapshot(directory, log, (chunk, share) => {
     restorer.write(chunk);
     onProgress(share);
   });
   try {
     restorer.finish();
+    return restorer.hasApplication;
   } catch (error) {
     throw error instanceof KvSnapshotError ? unusableSnapshot(directory, error) : error;
   }
@@ -140,7 +144,6 @@ export async function checkSnapshot(
 /** Takes the place of an embedded node's application, so that the store beside it can be checked. */
 class AbsentApplication implements Application {
   hasReplied = false;
-  hasState = false;
 
   apply(): Uint8Array {
     this.hasReplied = true;
@@ -152,6 +155,6 @@ class AbsentApplication implements Application {
   }
 
   load(): void {
-    this.hasState = true;
+    // Only the store is restored.
   }
 }

@@ -40,3 +40,22 @@ export interface CommandContext {
    */
   readonly timeMs: number;
 }
+
+/** An {@link Application} with a large state, which it saves and loads in chunks while the node runs. */
+export interface StreamingApplication extends Omit<Application, "save" | "load"> {
+  /**
+   * Captures the state at once, and then yields it in chunks. Commands are applied between chunks,
+   * and must not change what was captured. A generator captures it before its first `yield` or
+   * `await`. Several saves may be open, and any may be abandoned, so clean up in `finally`.
+   */
+  save(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  /**
+   * Takes the place of `load`. Replaces the whole state with the chunks that `save` yielded on any
+   * member, except empty ones. The snapshot has been verified, and no other method runs meanwhile,
+   * so it may drop the old state first. If the node stops, `chunks` throws.
+   */
+  loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+}
+
+/** Either kind of custom state machine. */
+export type AnyApplication = Application | StreamingApplication;

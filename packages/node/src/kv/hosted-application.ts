@@ -1,8 +1,13 @@
 import { hash } from "node:crypto";
 import { inspect, types } from "node:util";
+import type { Clock } from "../ports/clock.ts";
+import type { Chunks } from "../ports/state-machine.ts";
+import { TimeSlice } from "../ports/time-slice.ts";
+import { ApplicationSave, type ChunkIterator } from "./application-save.ts";
+import { joined } from "./snapshot/application-records.ts";
 import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
-import type { Application, CommandContext } from "./application.ts";
+import type { AnyApplication, CommandContext } from "./application.ts";
 
 /**
  * The store's only access to an application. It shares no memory with the application, validates
@@ -13,12 +18,15 @@ import type { Application, CommandContext } from "./application.ts";
 export class HostedApplication {
   /** The size of its state when that was last saved or loaded. */
   savedBytes = 0;
-  readonly #application: Application;
+  readonly #saves = new Set<ApplicationSave>();
+  readonly #closed = new AbortController();
+  #loading: Promise<void> | null = null;
+  readonly #application: AnyApplication;
   #failure: ApplicationError | null = null;
   /** Null if the state has changed since it was computed. */
   #hash: string | null = null;
 
-  constructor(application: Application) {
+  constructor(application: AnyApplication) {
     this.#application = application;
   }
 
@@ -41,21 +49,96 @@ export class HostedApplication {
     return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
   }
 
-  save(): Uint8Array {
+  /** Captures the state. The caller must release the result. */
+  save(): ApplicationSave {
     const state = this.#call("save", () => this.#application.save());
-    // Copy it: a snapshot is written over many event loop iterations, while further commands are
-    // applied.
-    if (types.isUint8Array(state)) {
-      this.savedBytes = state.length;
-      return new Uint8Array(state);
+    const source = types.isUint8Array(state) ? state : this.#call("save", () => iteratorOf(state));
+    if (source === null) {
+      throw this.#fail("save", `returned ${describe(state)} instead of a Uint8Array or chunks`);
     }
-    throw this.#fail("save", `returned ${describe(state)} instead of a Uint8Array`);
+    const save: ApplicationSave = new ApplicationSave(source as Uint8Array | ChunkIterator, {
+      requireSound: () => this.#requireSound(),
+      onThrown: (cause) => this.#fail("save", `threw ${describe(cause)}`, { cause }),
+      onComplete: (sizeBytes) => (this.savedBytes = sizeBytes),
+      onClosed: () => this.#saves.delete(save),
+    });
+    this.#saves.add(save);
+    return save;
   }
 
-  load(state: Uint8Array): void {
+  /**
+   * Abandons the open saves, and hands `chunks` over to the application. Also rejects with the error
+   * of `chunks`. The state is undefined until it resolves.
+   */
+  load(chunks: Chunks, clock: Clock): Promise<void> {
     this.#hash = null;
-    this.savedBytes = state.length;
-    this.#call("load", () => this.#application.load(ownBuffer(state)));
+    return (this.#loading = this.#load(chunks, clock));
+  }
+
+  /** Abandons any save or load. Resolves once the application has returned from them. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await Promise.allSettled([this.#closeSaves(), this.#loading]);
+  }
+
+  async #closeSaves(): Promise<void> {
+    await Promise.all(Array.from(this.#saves, (save) => save.close()));
+  }
+
+  async #load(chunks: Chunks, clock: Clock): Promise<void> {
+    await this.#closeSaves();
+    this.#requireSound();
+    const source = new AbortController();
+    const feed = this.#feed(chunks, new TimeSlice(clock), source);
+    try {
+      // Without `return`, so that chunks that the application leaves unread are noticed.
+      await this.#consume({ [Symbol.asyncIterator]: () => ({ next: () => feed.next() }) });
+      if ((await feed.next()).done !== true) this.#fail("load", "returned before the last chunk");
+    } catch (cause) {
+      if (!source.signal.aborted) this.#fail("load", `threw ${describe(cause)}`, { cause });
+    }
+    await feed.return();
+    // The application may have swallowed it.
+    source.signal.throwIfAborted();
+    this.#requireSound();
+  }
+
+  async *#feed(
+    chunks: Chunks,
+    slice: TimeSlice,
+    source: AbortController,
+  ): AsyncGenerator<Uint8Array, void> {
+    let sizeBytes = 0;
+    try {
+      for await (const chunk of chunks) {
+        await slice.yieldIfOver();
+        this.#closed.signal.throwIfAborted();
+        sizeBytes += chunk.length;
+        yield chunk;
+      }
+    } catch (error) {
+      source.abort(error);
+      throw error;
+    }
+    this.savedBytes = sizeBytes;
+  }
+
+  async #consume(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const application = this.#application;
+    if ("load" in application) {
+      const parts: Uint8Array[] = [];
+      for await (const chunk of chunks) parts.push(chunk);
+      const state = joined(parts.splice(0));
+      this.#call("load", () => application.load(state));
+      return;
+    }
+    const loading: Partial<PromiseLike<void>> | undefined = application.loadChunks(chunks);
+    if (loading?.then === undefined) throw this.#fail("load", "did not return a promise");
+    await (loading as PromiseLike<void>);
+  }
+
+  #requireSound(): void {
+    if (this.#failure !== null) throw this.#failure;
   }
 
   /** 16 hexadecimal digits, after `N:` with a `hashVersion`. Null without a `hash` method. */
@@ -72,7 +155,7 @@ export class HostedApplication {
   }
 
   #call(method: ApplicationErrorCode, call: () => unknown): unknown {
-    if (this.#failure !== null) throw this.#failure;
+    this.#requireSound();
     let result: unknown;
     try {
       result = call();
@@ -86,7 +169,8 @@ export class HostedApplication {
   }
 
   #fail(method: ApplicationErrorCode, what: string, options?: ErrorOptions): ApplicationError {
-    this.#failure = new ApplicationError(method, `the application's ${method}() ${what}`, options);
+    const name = method === "load" && !("load" in this.#application) ? "loadChunks" : method;
+    this.#failure ??= new ApplicationError(method, `the application's ${name}() ${what}`, options);
     return this.#failure;
   }
 }
@@ -99,6 +183,15 @@ export function shortHash(value: Uint8Array | string): string {
 /** Unlike `Buffer.from(bytes)` never a slice of Node's pool, so `.buffer` holds exactly these bytes. */
 function ownBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(new Uint8Array(bytes).buffer);
+}
+
+/** Null for anything else than an iterable of chunks, as far as its type tells. */
+function iteratorOf(state: unknown): ChunkIterator | null {
+  if (typeof state !== "object" || state === null || ArrayBuffer.isView(state)) return null;
+  // It may be the application's own list, which later commands change.
+  if (Array.isArray(state)) return state.slice().values();
+  const iterable = state as Partial<Iterable<unknown> & AsyncIterable<unknown>>;
+  return iterable[Symbol.asyncIterator]?.() ?? iterable[Symbol.iterator]?.() ?? null;
 }
 
 function describe(value: unknown): string {

@@ -8,7 +8,8 @@ import type {
   WatchEvent,
 } from "@quorate/wire";
 import { hasFeature, upgradedLevel } from "./primitives/features.ts";
-import type { StateMachine, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Chunks, StateMachine, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import { workOfBytes } from "../ports/work.ts";
 import { assert } from "../raft/index.ts";
 import type { AccessState } from "./access/access-state.ts";
@@ -18,7 +19,7 @@ import type { OwnerId, Rights } from "./access/rights.ts";
 import { ChangeHistory } from "./change-history.ts";
 import { ClientCommands } from "./client-commands.ts";
 import { ApplicationError } from "./application-error.ts";
-import type { Application } from "./application.ts";
+import type { AnyApplication } from "./application.ts";
 import type { ChangeLog } from "./mvcc/change-log.ts";
 import { IdleRange, type WatchedRange } from "./mvcc/idle-range.ts";
 import { noteDropped } from "./memory/dropped-memory.ts";
@@ -83,6 +84,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     new ClientCommands(this.#state, entry, this.#requireApplication);
   #split = new SplitWork(this.#state, this.#commandsOf);
   #isSnapshotOpen = false;
+  #isLoading = false;
   /** The state hash at the last `maintain` command, or null if there was none since startup. */
   #lastCheck: StateCheck | null = null;
   /** See {@link holdChanges}. */
@@ -92,7 +94,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #application: HostedApplication | null;
 
   /** @param application A custom state machine to replicate alongside the store. */
-  constructor(application: Application | null = null) {
+  constructor(application: AnyApplication | null = null) {
     this.#application = application === null ? null : new HostedApplication(application);
   }
 
@@ -111,7 +113,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * method.
    */
   applicationHash(): string | null {
-    return this.#application?.hash() ?? null;
+    return this.#isLoading ? null : (this.#application?.hash() ?? null);
   }
 
   apply(entry: LogEntry): KvResult {
@@ -168,6 +170,21 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => undefined, content);
   }
 
+  /** A {@link view} without the application's state. */
+  storeView(): StateSnapshot {
+    return new KvSnapshot(this.#state, null, () => undefined);
+  }
+
+  /** Whether the application's state is being replaced. It has no hash then, and views are void. */
+  get isLoading(): boolean {
+    return this.#isLoading;
+  }
+
+  /** Abandons the application's saves and its load. Resolves once it is no longer in use. */
+  async close(): Promise<void> {
+    await this.#application?.close();
+  }
+
   /** The size of the application's state when it was last saved or loaded. */
   get applicationBytes(): number {
     return this.#application?.savedBytes ?? 0;
@@ -186,16 +203,26 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** The restorer's `finish` throws a `KvSnapshotError` if the snapshot cannot be loaded. */
-  restore(): StateRestorer {
-    return new KvRestorer((state, application) => {
-      if (application !== null) this.#loadApplication(application);
+  restore(scope: "all" | "storeOnly" = "all"): StateRestorer {
+    let isSettled = scope === "storeOnly";
+    const load = async (chunks: Chunks, clock: Clock): Promise<void> => {
+      const application = this.#applicationToLoad();
+      this.#isLoading = true;
+      await application.load(chunks, clock);
+      isSettled = true;
+    };
+    const onLoaded = (state: KvState, hasApplication: boolean): void => {
+      if (hasApplication && scope === "all") this.#applicationToLoad();
+      assert(isSettled || !hasApplication, "the application has not loaded its state");
+      this.#isLoading = false;
       noteDropped(this.#state.versions.reservedBytes);
       this.#state.versions.pins.abandon();
       this.#state = state;
       this.#split = new SplitWork(state, this.#commandsOf);
       this.#lastCheck = null;
       this.#heldFrom = Infinity;
-    });
+    };
+    return new KvRestorer(onLoaded, { load });
   }
 
   check(): StateRestorer {
@@ -511,6 +538,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** A member that skipped the application's commands would permanently diverge from the others. */
   readonly #requireApplication = (): HostedApplication => {
+    assert(!this.#isLoading, "a command was applied during a load");
     if (this.#application !== null) return this.#application;
     throw new ApplicationError(
       "missing",
@@ -518,11 +546,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     );
   };
 
-  #loadApplication(state: Uint8Array): void {
-    if (this.#application === null) {
-      throw new KvSnapshotError("application", "it contains the state of an application");
-    }
-    this.#application.load(state);
+  #applicationToLoad(): HostedApplication {
+    if (this.#application !== null) return this.#application;
+    throw new KvSnapshotError("application", "it contains the state of an application");
   }
 
   #maintain(

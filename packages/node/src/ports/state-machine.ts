@@ -1,4 +1,7 @@
 import type { LogEntry } from "@quorate/wire";
+import type { Clock } from "./clock.ts";
+
+export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** A point-in-time view of the state, which is read in chunks while newer entries are applied. */
 export interface StateSnapshot {
@@ -7,6 +10,11 @@ export interface StateSnapshot {
    * belongs to the snapshot and is valid until the next read.
    */
   read(maxBytes: number): Uint8Array | null;
+  /**
+   * Call before each read. Returns null if data is ready, or else a promise to wait for. That never
+   * rejects: the read throws instead. Absent: data is always ready.
+   */
+  fill?(clock: Clock): Promise<void> | null;
   /**
    * Releases the view, whether or not it was fully read, so that it need no longer be preserved.
    */
@@ -20,6 +28,12 @@ export interface StateRestorer {
    * size, and keeps no reference to it.
    */
   write(chunk: Uint8Array): void;
+  /**
+   * Call after the last write, and wait for it before {@link finish}. An application's state is
+   * replaced in place, so it is loaded in a second pass over `content`, once the first has verified
+   * all of it. Returns null if there is none. After a rejection, the state machine is unusable.
+   */
+  loadApplication?(content: Chunks, clock: Clock): Promise<void> | null;
   /**
    * Atomically replaces the state with the loaded one.
    *

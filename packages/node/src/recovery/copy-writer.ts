@@ -1,11 +1,11 @@
 import type { BackupHeader } from "@quorate/wire/backup";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
-import { HostedApplication } from "../kv/hosted-application.ts";
+import { borrowApplication } from "../kv/application-copy.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
+import type { Chunks, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import type { RecoveredState } from "../raft/index.ts";
 import type { Log } from "../reports/log.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
@@ -19,7 +19,7 @@ const ENTRY_COST_BYTES = 128;
 export interface CopyWriterOptions {
   readonly kept: KeptData;
   /** In its initial state, to which it is returned after each attempt. */
-  readonly application: Application | null;
+  readonly application: AnyApplication | null;
   readonly clock: Clock;
   readonly wallMs: () => number;
   readonly log: Log;
@@ -66,25 +66,15 @@ export class CopyWriter {
   }
 
   async #attempt(): Promise<void> {
-    const { log } = this.#options;
+    const { application, clock, log } = this.#options;
     try {
-      await this.#withApplication(() => this.#write());
+      if (application === null) await this.#write();
+      else await borrowApplication(application, clock, () => this.#write());
     } catch (error) {
       this.#failure = error instanceof Error ? error : new Error(String(error));
       if (!this.#closed.signal.aborted) log.warn({ err: error }, "could not copy its data");
     }
     this.#running = null;
-  }
-
-  async #withApplication(work: () => Promise<void>): Promise<void> {
-    const { application } = this.#options;
-    const hosted = application === null ? null : new HostedApplication(application);
-    const initial = hosted?.save();
-    try {
-      await work();
-    } finally {
-      if (initial !== undefined) hosted?.load(initial);
-    }
   }
 
   async #write(): Promise<void> {
@@ -97,17 +87,18 @@ export class CopyWriter {
     const header = { ...this.#headerOf(store), accessKnownUntilMs };
     const snapshot = store.view("current");
     try {
-      const content = this.#chunksOf(snapshot);
+      const content = this.#counted(this.#chunksOf(snapshot));
       await kept.writeCopy({ header, content }, (bytes) => (this.#workedBytes += bytes));
     } finally {
       snapshot.release();
+      await store.close();
     }
     const { index, revision, keys } = header;
     log.info({ index, revision, keys }, `copied its data up to index ${index}`);
   }
 
   async #load(store: KvStateMachine): Promise<RecoveredState> {
-    const { kept } = this.#options;
+    const { kept, clock } = this.#options;
     const loading: { restorer: StateRestorer | null } = { restorer: null };
     const recovered = await kept.read({
       onLogRead: () => (this.#workedBytes += 1),
@@ -117,6 +108,8 @@ export class CopyWriter {
       },
       onSnapshotAgain: () => (loading.restorer = null),
     });
+    const content = this.#counted(kept.readSnapshot(recovered.snapshot));
+    await loading.restorer?.loadApplication?.(content, clock);
     loading.restorer?.finish();
     const lastIndex = recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
     const planned = kept.seal.log.lastLogIndex;
@@ -149,8 +142,15 @@ export class CopyWriter {
     return accessChangedAtMs;
   }
 
-  *#chunksOf(snapshot: StateSnapshot): Iterable<Uint8Array> {
+  async *#chunksOf(snapshot: StateSnapshot): AsyncIterable<Uint8Array> {
     for (let chunk; (chunk = snapshot.read(SLICE_BYTES)) !== null;) {
+      yield chunk;
+      await snapshot.fill?.(this.#options.clock);
+    }
+  }
+
+  async *#counted(chunks: Chunks): AsyncIterable<Uint8Array> {
+    for await (const chunk of chunks) {
       this.#closed.signal.throwIfAborted();
       this.#workedBytes += chunk.length;
       yield chunk;

@@ -5,7 +5,7 @@ import { memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { assembleWaiting } from "../founding/founding-assembly.ts";
 import type { WaitEnd } from "../founding/waiting-node.ts";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
@@ -35,7 +35,7 @@ export interface WaitingDependencies {
   readonly random: Random;
   readonly log: Log;
   readonly budget: MemoryBudget;
-  readonly application?: Application | undefined;
+  readonly application?: AnyApplication | undefined;
   readonly tls?: NodeTls | null;
   readonly monitor?: OpenMonitor | null;
   readonly etcd?: OpenEtcd | null;

@@ -11,7 +11,7 @@ import { withDefaults } from "../config/settings.ts";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import { assembleJoiner } from "../founding/founding-assembly.ts";
 import type { Joiner } from "../founding/joiner.ts";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
@@ -57,7 +57,7 @@ import { systemRandom } from "./system-random.ts";
 /** Optional hooks, and replacements for the system's clock and random source. */
 export interface ServerDependencies {
   /** A state machine that all members run alongside the key-value store. Default: none. */
-  readonly application?: Application;
+  readonly application?: AnyApplication;
   /** Default: no log. */
   readonly log?: Logger;
   /** The node's certificate, if the caller has opened it. The server closes it. Default: from `config`. */
@@ -160,8 +160,11 @@ async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<Qu
       onSnapshotAgain: () => state.restart(),
     });
     isOpen = true;
-    return await serve(config, storage, dependencies, () => {
-      state.finish(config.dataDirectory);
+    return await serve(config, storage, dependencies, async () => {
+      await state.finish(config.dataDirectory, storage.snapshots, (bytes) => {
+        dependencies.signal?.throwIfAborted();
+        progress.reached("snapshot", bytes);
+      });
       return store;
     });
   } finally {
@@ -192,7 +195,7 @@ async function serve(
   config: NodeConfig,
   storage: SqliteStorage,
   dependencies: Opened,
-  restoredStore: () => KvStateMachine,
+  restoredStore: () => Promise<KvStateMachine>,
 ): Promise<QuorateServer> {
   const { warning } = storage;
   if (warning !== null) {
@@ -200,7 +203,7 @@ async function serve(
     (dependencies.log ?? silentLogger()).warn({ code: "damaged" }, text);
   }
   try {
-    const server = new QuorateServer(config, storage, dependencies, restoredStore());
+    const server = new QuorateServer(config, storage, dependencies, await restoredStore());
     await server.open();
     storage.forgetRecoveredEntries();
     return server;
@@ -488,6 +491,7 @@ export class QuorateServer {
     await this.#etcd?.close();
     await this.#monitor?.close();
     this.#tls?.close();
+    await this.#node.store.close();
     await this.#storage.close();
     this.#boundary?.close();
   }

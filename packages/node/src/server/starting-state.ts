@@ -1,3 +1,5 @@
+import { contentOf } from "../driver/snapshot-restorer.ts";
+import type { SnapshotStore } from "../ports/snapshot-store.ts";
 import type { Log } from "../reports/log.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../kv/encoding/snapshot-error.ts";
@@ -31,7 +33,11 @@ export class StartingState {
   write(chunk: Uint8Array): number {
     this.#restorer ??= this.#store.restore();
     this.#restorer.write(chunk);
-    this.#bytes += chunk.length;
+    return this.#count(chunk.length);
+  }
+
+  #count(bytes: number): number {
+    this.#bytes += bytes;
     const nowMs = this.#clock.nowMs();
     if (nowMs - this.#loggedMs >= LOG_INTERVAL_MS) {
       this.#loggedMs = nowMs;
@@ -51,11 +57,21 @@ export class StartingState {
    *
    * @throws StorageError if the store cannot use the snapshot. The message names `directory`.
    */
-  finish(directory: string): void {
+  async finish(
+    directory: string,
+    snapshots: SnapshotStore,
+    onProgress: (bytes: number) => void,
+  ): Promise<void> {
+    const reader = snapshots.open();
+    if (reader === null) return;
     try {
+      const content = contentOf(reader, (bytes) => onProgress(this.#count(bytes)));
+      await this.#restorer?.loadApplication?.(content, this.#clock);
       this.#restorer?.finish();
     } catch (error) {
       throw error instanceof KvSnapshotError ? unusableSnapshot(directory, error) : error;
+    } finally {
+      reader.close();
     }
   }
 }

@@ -103,7 +103,7 @@ export class RequestRouter {
       else this.#reads.whenFresh(done, open, this.#whenReadable(request, done, context));
     },
     ReadBackup: (request, done, context) => {
-      const read = (): void => done(this.#node.backups.read(request, context));
+      const read = (): void => this.#node.backups.read(request, context, done);
       this.#whenReadable(request, done, context)(read);
     },
     CloseBackup: (request, done, context) => done(this.#node.backups.close(request, context)),

@@ -16,11 +16,12 @@ import type { BackupSource } from "@quorate/wire/backup";
 import { writeBackupFile } from "@quorate/wire/backup";
 import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
-import type { RecoveredState } from "../raft/index.ts";
+import type { RecoveredState, SnapshotPoint } from "../raft/index.ts";
 import type { KeptData, Seal, SealStore } from "./directory/seal.ts";
 import type { DirectoryListener } from "./contracts/directory-listener.ts";
 import { rowChecksum } from "./log/checksum.ts";
 import { DATABASE_FILE, RECOVERY_FOLDER, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
+import { HEADER_BYTES, snapshotFileName } from "./snapshot/snapshot-file.ts";
 import { openStorage } from "./open-storage.ts";
 import { damaged, fromSystemError } from "./failures/storage-error.ts";
 import { removeWaitingRecord } from "./directory/blank-directory.ts";
@@ -132,6 +133,11 @@ export class SealedDirectory implements KeptData {
     const storage = await openStorage({ directory: this.#folder, expect, listener, onFailure });
     await storage.close();
     return storage.recovered;
+  }
+
+  async *readSnapshot(point: SnapshotPoint): AsyncIterable<Uint8Array> {
+    const name = snapshotFileName(point.lastIncludedIndex, point.lastIncludedTerm);
+    yield* fs.createReadStream(join(this.#folder, SNAPSHOTS_FOLDER, name), { start: HEADER_BYTES });
   }
 
   snapshotTimeMs(): number {

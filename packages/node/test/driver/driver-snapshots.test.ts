@@ -407,7 +407,8 @@ test("snapshots: a follower is sent two in a row, and goes on from the second (e
   loseEntriesTo(cluster, straggler);
   cluster.start(straggler);
   cluster.runUntil("the first is installed", () => installed() === 1);
-  cluster.write(40, 50 * KIB);
+  // More than the leader keeps for it.
+  cluster.write(90, 50 * KIB);
   cluster.runUntil("the second is installed", () => installed() === 2);
   cluster.loses = () => false;
   cluster.write(3, 10);

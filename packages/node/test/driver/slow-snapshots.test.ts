@@ -55,3 +55,37 @@ test("RaftDriver: a follower that is elected with a full log applies it, so that
   cluster.runUntil("it has applied its log", () => driver.lastApplied > 41);
   assert.ok(driver.isLogFull);
 });
+
+/** A follower that has installed a snapshot, acknowledged all entries, and then fell silent. */
+function withSilentFollower(): { cluster: SnapshotCluster; leader: string; busy: string } {
+  const options = { snapshotLogBytes: 100_000, stateMaxBytes: 1000 };
+  const cluster = new SnapshotCluster(["n1", "n2", "n3"], options);
+  for (const id of ["n1", "n2"]) cluster.start(id);
+  cluster.write(10, 10_000);
+  cluster.runFor(100);
+  cluster.start("n3");
+  cluster.runUntilEqual("n3");
+  cluster.runFor(100);
+  cluster.isolated.add("n3");
+  cluster.runFor(20_000);
+  cluster.told.length = 0;
+  return { cluster, leader: cluster.leader(), busy: "n3" };
+}
+
+// Rules: 41
+for (const [title, writes, hasExited, isKept] of [
+  ["keeps its log for a silent follower that may be loading", 35, false, true],
+  ["keeps no more than the limit for a silent follower", 45, false, false],
+  ["keeps no log for a follower that has exited", 35, true, false],
+] as const) {
+  test(`RaftDriver: a leader ${title}`, () => {
+    const { cluster, leader, busy } = withSilentFollower();
+    if (hasExited) cluster.life(leader).handlers?.onPeerDown(busy, true);
+    cluster.write(writes, 10_000);
+    cluster.runFor(1000);
+    cluster.isolated.clear();
+    cluster.runUntilEqual(busy);
+    assert.equal(cluster.told.join().includes("installed"), !isKept);
+    cluster.runUntil("compaction", () => cluster.told.join().includes(`${leader}: taken`));
+  });
+}

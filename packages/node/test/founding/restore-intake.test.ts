@@ -4,6 +4,7 @@ import { test, type TestContext } from "node:test";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import { RestoreIntake } from "../../src/founding/restore-intake.ts";
+import { systemClock } from "../../src/server/system-clock.ts";
 import { StagedRestore } from "../../src/storage/directory/staged-restore.ts";
 import { DirectoryGuard } from "../../src/storage/failures/directory-guard.ts";
 
@@ -14,6 +15,7 @@ function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
   const log = { debug: () => undefined, info: () => undefined, warn: () => undefined };
   const intake = new RestoreIntake({
     stage,
+    clock: systemClock,
     log,
     onBug: assert.ifError,
     hasCertificate: false,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { bytes, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
+import { bytes, readAll, loadInto, StoreUnderTest } from "./store-under-test.ts";
 
 const MAINTAIN = { kind: "maintain", compactRevision: 0, check: null } as const;
 
@@ -14,7 +14,7 @@ function storeWith(hash: () => string, hashVersion = 0): StoreUnderTest {
   return store;
 }
 
-test("application: its hash is computed once for each state", () => {
+test("application: its hash is computed once for each state", async () => {
   const hash = mock.fn(() => "hash");
   const store = storeWith(hash);
   const callsAfterStatuses = (): number => {
@@ -25,7 +25,7 @@ test("application: its hash is computed once for each state", () => {
   assert.equal(callsAfterStatuses(), 1);
   store.apply({ kind: "application", command: bytes("") });
   assert.equal(callsAfterStatuses(), 2);
-  restoreInto(store.machine, readAll(store.machine.snapshot()));
+  await loadInto(store.machine, readAll(store.machine.snapshot()));
   assert.equal(callsAfterStatuses(), 3);
 });
 

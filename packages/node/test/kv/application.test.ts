@@ -7,7 +7,15 @@ import { HostedApplication } from "../../src/kv/hosted-application.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/encoding/snapshot-error.ts";
-import { bytes, readAll, restoreInto, storeAt, StoreUnderTest } from "./store-under-test.ts";
+import { systemClock } from "../../src/server/system-clock.ts";
+import {
+  bytes,
+  loadInto,
+  readAll,
+  restoreInto,
+  storeAt,
+  StoreUnderTest,
+} from "./store-under-test.ts";
 
 /** Its state is all that it was told. */
 class Journal implements Application {
@@ -40,7 +48,7 @@ test("application: a command is answered by it, and changes no revision", () => 
   assert.deepEqual(result, { kind: "applicationAnswer", revision: 0, answer: bytes("7") });
 });
 
-test("application: a snapshot carries its state, as it was when the snapshot began, in any pieces", () => {
+test("application: a snapshot carries its state, as it was when the snapshot began, in any pieces", async () => {
   for (const length of [0, 1, 5000]) {
     const text = "x".repeat(length);
     const store = storeWith(text);
@@ -51,7 +59,7 @@ test("application: a snapshot carries its state, as it was when the snapshot beg
     const journal = new Journal();
     journal.text = "of before";
     const machine = new KvStateMachine(journal);
-    restoreInto(machine, stream);
+    await loadInto(machine, stream);
     assert.equal(journal.text, text);
     assert.equal(machine.keyCount, 1);
   }
@@ -89,7 +97,7 @@ class Aliasing implements Application {
   }
 }
 
-test("application: it shares no memory with log entries, replies or snapshots", () => {
+test("application: it shares no memory with log entries, replies or snapshots", async () => {
   const machine = new KvStateMachine(new Aliasing());
   const envelope = { clusterTimeMs: 0, session: null };
   const entryOf = (index: number, command: KvCommand): LogEntry => ({
@@ -107,11 +115,11 @@ test("application: it shares no memory with log entries, replies or snapshots", 
   assert.deepEqual(entry, entryOf(2, command));
   assert.deepEqual(result, { kind: "applicationAnswer", revision: 0, answer: bytes("a") });
   const restored = new Aliasing();
-  restoreInto(new KvStateMachine(restored), readAll(snapshot));
+  await loadInto(new KvStateMachine(restored), readAll(snapshot));
   assert.deepEqual(restored.state, bytes("a"));
 });
 
-test("application: a promise, or a state that is not bytes, is a failure that lasts", () => {
+test("application: a promise, or a state that is not bytes, is a failure that lasts", async () => {
   const wrongResults = [
     ["apply", () => Promise.reject(new Error("late")), /apply\(\) returned a promise/u],
     ["save", () => "text", /save\(\) returned 'text' instead of a Uint8Array/u],
@@ -121,7 +129,7 @@ test("application: a promise, or a state that is not bytes, is a failure that la
   for (const [code, method, message] of wrongResults) {
     const hosted = new HostedApplication(Object.assign(new Journal(), { [code]: method }));
     assert.throws(() => hosted[code](bytes("")), { name: "ApplicationError", code, message });
-    assert.throws(() => hosted.load(bytes("")), { code });
+    await assert.rejects(hosted.load([], systemClock), { code });
   }
 });
 

@@ -7,7 +7,7 @@ import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { STAMP_TIME_MAX_MS } from "../../src/kv/primitives/stamp.ts";
 import { REPLIES_MAX_BYTES, REPLY_MAX_BYTES } from "../../src/kv/state/reply-cache.ts";
-import { bytes, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
+import { bytes, readAll, loadInto, StoreUnderTest } from "./store-under-test.ts";
 
 /** The index of the entry that opens it. */
 const SESSION = 2;
@@ -50,7 +50,7 @@ function replyOf(result: KvResult): Uint8Array | string {
   return result.kind === "applicationAnswer" ? result.answer : result.kind;
 }
 
-test("commands: retries get the original reply, whenever a snapshot replaces the member", () => {
+test("commands: retries get the original reply, whenever a snapshot replaces the member", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const random = new SeededRandom(seed);
     let member = new Member();
@@ -64,7 +64,7 @@ test("commands: retries get the original reply, whenever a snapshot replaces the
       assert.equal(member.tally.count, replies.size);
       if (snapshot === null) continue;
       const copy = new Member();
-      restoreInto(copy.machine, readAll(snapshot, random.pick([1, 100, 4096])));
+      await loadInto(copy.machine, readAll(snapshot, random.pick([1, 100, 4096])));
       copy.index = member.index - 1;
       assert.deepEqual(replyOf(copy.send(serial, size, ackedBelow)), replies.get(serial));
       assert.equal(copy.machine.stateHash(), member.machine.stateHash());
@@ -74,14 +74,14 @@ test("commands: retries get the original reply, whenever a snapshot replaces the
   }
 });
 
-test("commands: one whose reply is too large or too old to remember is still applied once", () => {
+test("commands: one whose reply is too large or too old to remember is still applied once", async () => {
   const member = new Member();
   assert.equal(replyOf(member.send(1, REPLY_MAX_BYTES + 1)).length, REPLY_MAX_BYTES + 1);
   assert.equal(replyOf(member.send(1)), "commandApplied");
   for (let serial = 2; serial <= 17; serial++) member.send(serial, REPLY_MAX_BYTES);
   assert.ok(member.machine.replyBytes <= REPLIES_MAX_BYTES);
   const copy = new Member();
-  restoreInto(copy.machine, readAll(member.machine.snapshot(), REPLY_MAX_BYTES), REPLY_MAX_BYTES);
+  await loadInto(copy.machine, readAll(member.machine.snapshot(), REPLY_MAX_BYTES));
   copy.index = member.index;
   for (const one of [member, copy]) {
     assert.equal(replyOf(one.send(2)), "commandApplied");

@@ -3,9 +3,22 @@ import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { systemClock } from "../../src/server/system-clock.ts";
 import { readAll, restoreInto } from "../../src/sim/store/whole-snapshot.ts";
 
 export { readAll, restoreInto };
+
+/** Like {@link restoreInto}, for a store with an application. The second pass reads `again`. */
+export async function loadInto(
+  machine: KvStateMachine,
+  stream: Uint8Array,
+  again: Iterable<Uint8Array> = [stream],
+): Promise<void> {
+  const restorer = machine.restore();
+  restorer.write(stream);
+  await restorer.loadApplication?.(again, systemClock);
+  restorer.finish();
+}
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -51,7 +51,11 @@ class Node {
   }
 
   read(handle: number, owner: RequestContext = this.owner): { data: Uint8Array; isLast: boolean } {
-    const reply = this.backups.read({ type: "ReadBackup", requestId: 1, handle }, owner);
+    const replies: Parameters<Parameters<BackupRequests["read"]>[2]>[0][] = [];
+    this.backups.read({ type: "ReadBackup", requestId: 1, handle }, owner, (one) =>
+      replies.push(one),
+    );
+    const reply = replies[0] ?? assert.fail("no reply");
     if ("type" in reply && reply.type === "ReadBackupReply") return reply;
     throw Object.assign(new Error("refused"), reply);
   }

@@ -182,8 +182,8 @@ function deploy(
     name: "main",
     hosts: nodeNames(size === 1 ? 1 : Math.min(5, Math.max(3, size - 1))),
     storeLimits: plan.store?.limits ?? STORE_LIMITS,
-    applicationOf: () =>
-      new SimApplication((execution) => {
+    applicationOf: (boot) =>
+      new SimApplication(boot, (execution) => {
         // The node would take a violation for a failure of its application.
         try {
           commands.executed(cluster.lineages.length, execution);

@@ -1,5 +1,10 @@
 import { crc32 } from "node:zlib";
-import type { Application, CommandContext } from "@quorate/node/internal/kv/application";
+import type { CommandContext, StreamingApplication } from "@quorate/node/internal/kv/application";
+import type { Boot } from "../machine/node-settings.ts";
+
+const CHUNKS = 4;
+/** Long enough for commands and faults to fall between two chunks. */
+const PAUSE_MAX_MS = 20;
 
 /** What one member did with one command. */
 export interface Execution {
@@ -12,13 +17,17 @@ export interface Execution {
 }
 
 /** A journal of commands, so that no command is idempotent. */
-export class SimApplication implements Application {
+export class SimApplication implements StreamingApplication {
   #ids: string[] = [];
   #checksum = 0;
   readonly #onExecuted: (execution: Execution) => void;
+  readonly #pause: () => Promise<void>;
 
-  constructor(onExecuted: (execution: Execution) => void) {
+  constructor({ clock, random }: Boot, onExecuted: (execution: Execution) => void) {
     this.#onExecuted = onExecuted;
+    const pauses = random.fork("application");
+    this.#pause = () =>
+      new Promise((resolve) => void clock.after(pauses.below(PAUSE_MAX_MS), resolve));
   }
 
   apply(command: Uint8Array, { index, timeMs }: CommandContext): Uint8Array {
@@ -31,14 +40,23 @@ export class SimApplication implements Application {
     return Buffer.from(reply);
   }
 
-  save(): Uint8Array {
-    return Buffer.from([this.#checksum, ...this.#ids].join(" "));
+  async *save(): AsyncIterable<Uint8Array> {
+    const words = [this.#checksum, ...this.#ids];
+    const perChunk = Math.ceil(words.length / CHUNKS);
+    while (words.length > 0) {
+      await this.#pause();
+      yield Buffer.from(words.splice(0, perChunk).join(" "));
+    }
   }
 
-  load(state: Uint8Array): void {
-    const [checksum, ...ids] = Buffer.from(state).toString().split(" ");
-    this.#checksum = Number(checksum);
-    this.#ids = ids;
+  /** It loads in place, so a command that is applied meanwhile gets a wrong reply. */
+  async loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.#ids = [];
+    for await (const chunk of chunks) {
+      this.#ids.push(...Buffer.from(chunk).toString().split(" "));
+      await this.#pause();
+    }
+    this.#checksum = Number(this.#ids.shift());
   }
 
   hash(): string {

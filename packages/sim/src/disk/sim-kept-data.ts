@@ -50,6 +50,10 @@ export class SimKeptData<Data extends Contents> implements KeptData {
     return this.data.disk.recover();
   }
 
+  readSnapshot(): Iterable<Uint8Array> {
+    return snapshotPieces(this.data);
+  }
+
   /** Simulated files have no dates, and these hosts have no users. */
   snapshotTimeMs(): number {
     return 0;

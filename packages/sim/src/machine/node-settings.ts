@@ -1,6 +1,6 @@
 import type { NodeId, MemberAddress } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import type { Application } from "@quorate/node/internal/kv/application";
+import type { AnyApplication } from "@quorate/node/internal/kv/application";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import type { StoreLimits } from "@quorate/node/internal/kv/state/store-limits";
@@ -128,7 +128,7 @@ export interface NodeSettings extends NodeTuning {
   /** Whether the node claims to serve etcd's API, which changes how the store numbers and retains. */
   readonly servesEtcd?: boolean;
   /** Gives each process its application. Default: it has none. */
-  readonly applicationOf?: (boot: Boot) => Application;
+  readonly applicationOf?: (boot: Boot) => AnyApplication;
   /** Gives each process a further observer, which is notified after the checkers. */
   readonly observerOf?: (machine: KvStateMachine) => DriverObserver<KvResult>;
   readonly onServing?: (node: ServingNode, machine: KvStateMachine) => void;

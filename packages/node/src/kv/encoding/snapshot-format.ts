@@ -62,7 +62,10 @@ export const STAMPED_ROW_BYTES = 52;
 /** Lease, in format 3, before all versions: u64 id, ttl in ms, end in cluster time in ms. */
 export const TAG_LEASE = 6;
 export const LEASE_RECORD_BYTES = 25;
-/** A chunk of the application's state, in format 3: u32 length, bytes. */
+/**
+ * A part of the application's state, in format 3: u32 length, bytes. An empty record separates two
+ * chunks of its `save`.
+ */
 export const TAG_APPLICATION = 7;
 export const APPLICATION_RECORD_BYTES = 5;
 /** Epoch, in format 4, the oldest first: u64 number, id, revision. */

@@ -1,7 +1,8 @@
 import { crc32 } from "node:zlib";
 import { EPOCHS_MAX, SequenceMap } from "@quorate/wire";
 import { formatOf, hasFeature, NEWEST_LEVEL } from "../primitives/features.ts";
-import type { StateRestorer } from "../../ports/state-machine.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Chunks, StateRestorer } from "../../ports/state-machine.ts";
 import { readRecords } from "../access/access-codec.ts";
 import { AccessState } from "../access/access-state.ts";
 import type { OwnerId } from "../access/rights.ts";
@@ -11,6 +12,7 @@ import type { ChangeResult } from "../commands/kv-result.ts";
 import type { StoreLevel } from "../primitives/features.ts";
 import { KvState } from "../state/kv-state.ts";
 import { leaseIdOf } from "../primitives/lease-id.ts";
+import { ApplicationReader } from "./application-records.ts";
 import { readAuthors } from "./authors-record.ts";
 import { BlockReader } from "./block-reader.ts";
 import { readDeletes } from "./deletes-record.ts";
@@ -44,8 +46,15 @@ import type { VersionRestorer } from "../mvcc/version-restorer.ts";
 /** Limits the preallocation for keys, because the header may be damaged. */
 const RESERVED_KEYS_MAX = 4 * 1024 * 1024;
 
-/** Receives the store's state, and the application's (null if the snapshot has none). */
-type OnLoaded = (state: KvState, application: Uint8Array | null) => void;
+type OnLoaded = (state: KvState, hasApplication: boolean) => void;
+
+/** Where an application's state goes. By default it is skipped. */
+interface ApplicationTarget {
+  /** Receives it as it is written, before the snapshot has been verified. */
+  readonly reader?: ApplicationReader;
+  /** Receives it in {@link KvRestorer.loadApplication}. */
+  readonly load?: (chunks: Chunks, clock: Clock) => Promise<void>;
+}
 
 /** Describes a valid snapshot. */
 export interface SnapshotFacts {
@@ -61,7 +70,8 @@ export interface SnapshotFacts {
 export class KvRestorer implements StateRestorer {
   readonly #state = new KvState();
   readonly #onLoaded: OnLoaded | null;
-  readonly #application: Uint8Array[] = [];
+  readonly #application: ApplicationTarget;
+  #hasApplication = false;
   readonly #blocks = new BlockReader({
     onPreamble: (view) => (this.#state.level = levelOf(view)),
     onBlockHead: () => {
@@ -78,11 +88,16 @@ export class KvRestorer implements StateRestorer {
   #fault: KvSnapshotError | null = null;
 
   /**
-   * @param onLoaded With null, the snapshot is only checked. The rules are the same, but no keys,
-   *   values or application state are kept.
+   * @param onLoaded With null, the snapshot is only checked. The rules are the same, but no keys
+   *   or values are kept.
    */
-  constructor(onLoaded: OnLoaded | null) {
+  constructor(onLoaded: OnLoaded | null, application: ApplicationTarget = {}) {
+    this.#application = application;
     this.#onLoaded = onLoaded;
+  }
+
+  get hasApplication(): boolean {
+    return this.#hasApplication;
   }
 
   /** After an error, further chunks are ignored, and {@link finish} throws it. */
@@ -95,14 +110,37 @@ export class KvRestorer implements StateRestorer {
     }
   }
 
+  /** @throws {KvSnapshotError} as {@link finish} does, before the application is touched. */
+  loadApplication(content: Chunks, clock: Clock): Promise<void> | null {
+    this.#verify();
+    if (!this.#hasApplication) return null;
+    return this.#application.load?.(KvRestorer.#applicationChunks(content), clock) ?? null;
+  }
+
+  static async *#applicationChunks(content: Chunks): AsyncIterable<Uint8Array> {
+    const reader = new ApplicationReader();
+    const check = new KvRestorer(null, { reader });
+    for await (const bytes of content) {
+      check.#blocks.write(bytes);
+      yield* reader.chunks.splice(0);
+    }
+    check.finish();
+    yield* reader.chunks;
+  }
+
   /** @throws {KvSnapshotError} if the chunks are not one complete, valid snapshot. */
   finish(): SnapshotFacts {
+    const facts = this.#verify();
+    this.#application.reader?.endChunk();
+    this.#onLoaded?.(this.#state, this.#hasApplication);
+    return facts;
+  }
+
+  #verify(): SnapshotFacts {
     if (this.#fault !== null) throw this.#fault;
     if (this.#facts === null || !this.#blocks.isBetweenBlocks) {
       throw new KvSnapshotError("truncated", "the snapshot ends before its trailer");
     }
-    const application = this.#application;
-    this.#onLoaded?.(this.#state, application.length === 0 ? null : Buffer.concat(application));
     return this.#facts;
   }
 
@@ -204,7 +242,8 @@ export class KvRestorer implements StateRestorer {
 
   #readApplication(reader: RecordReader): void {
     const chunk = reader.bytes(reader.u32());
-    if (this.#onLoaded !== null) this.#application.push(chunk.slice());
+    this.#hasApplication = true;
+    this.#application.reader?.add(chunk);
   }
 
   #readEpoch(reader: RecordReader): void {

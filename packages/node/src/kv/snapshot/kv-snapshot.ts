@@ -3,6 +3,9 @@ import { formatOf, hasFeature } from "../primitives/features.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import type { AccessState } from "../access/access-state.ts";
 import type { OwnerId } from "../access/rights.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { ApplicationWriter } from "./application-records.ts";
+import type { SavedChunks } from "./saved-chunks.ts";
 import { encodeAuthors } from "./authors-record.ts";
 import { BlockBuilder } from "../encoding/block-builder.ts";
 import { setSafeInteger } from "../encoding/integers.ts";
@@ -15,7 +18,6 @@ import type { Lease, OwnedLease } from "../state/lease-table.ts";
 import type { Session } from "../state/session-table.ts";
 import { responseFields } from "../state/session-table.ts";
 import {
-  APPLICATION_RECORD_BYTES,
   BLOCK_TARGET_MAX_BYTES,
   EPOCH_RECORD_BYTES,
   KEY_RECORD_BYTES,
@@ -29,7 +31,6 @@ import {
   STAMP_AT,
   STAMPED_ROW_BYTES,
   TAG_ACCESS,
-  TAG_APPLICATION,
   TAG_EPOCH,
   TAG_ETCD_API,
   TAG_HEADER,
@@ -96,8 +97,7 @@ export class KvSnapshot implements StateSnapshot {
   #versionsWritten = 0;
   /** The first unwritten key; null once all are written. */
   #nextKey: Uint8Array | null = FIRST_KEY;
-  readonly #application: Uint8Array | null;
-  #applicationDone = 0;
+  readonly #application: ApplicationWriter | null;
   #stage: "preamble" | "leases" | "sessions" | "keys" | "application" | "trailer" | "ended" =
     "preamble";
   /** Reused for every chunk, or a large state would leave its own size in garbage. */
@@ -113,7 +113,7 @@ export class KvSnapshot implements StateSnapshot {
    */
   constructor(
     state: KvState,
-    application: Uint8Array | null,
+    application: SavedChunks | null,
     onEnd: () => void,
     content: Content = "whole",
   ) {
@@ -144,7 +144,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#replies = sessions.replies.list().toReversed();
     this.#sessions = sessions.byActivity();
     this.#leases = leases.copy();
-    this.#application = this.#isLevel1 ? null : application;
+    this.#application = application === null ? null : new ApplicationWriter(application);
     versions.beginReading();
     sessions.beforeChange = [...sessions.beforeChange, this.#beforeChange];
   }
@@ -169,6 +169,10 @@ export class KvSnapshot implements StateSnapshot {
     return block.takeBlock();
   }
 
+  fill(clock: Clock): Promise<void> | null {
+    return this.#stage === "application" ? (this.#application?.fill(clock) ?? null) : null;
+  }
+
   release(): void {
     if (this.#stage === "ended") return;
     this.#stage = "ended";
@@ -177,6 +181,7 @@ export class KvSnapshot implements StateSnapshot {
     sessions.beforeChange = sessions.beforeChange.filter((keep) => keep !== this.#beforeChange);
     this.#replies.length = 0;
     this.#preimages.length = 0;
+    this.#application?.release();
     this.#onEnd();
   }
 
@@ -301,20 +306,8 @@ export class KvSnapshot implements StateSnapshot {
   }
 
   #writeApplication(block: BlockBuilder, target: number): void {
-    const state = this.#application;
-    // An empty state is written too, because it must replace the receiver's.
-    for (let isWhole = state === null; state !== null && !isWhole;) {
-      const spaceBytes = target - block.bodyBytes;
-      if (spaceBytes <= 0) return;
-      const chunk = state.subarray(this.#applicationDone, this.#applicationDone + spaceBytes);
-      const at = block.reserve(APPLICATION_RECORD_BYTES + chunk.length);
-      block.view.setUint8(at, TAG_APPLICATION);
-      block.view.setUint32(at + 1, chunk.length);
-      block.setBytes(at + APPLICATION_RECORD_BYTES, chunk);
-      this.#applicationDone += chunk.length;
-      isWhole = this.#applicationDone === state.length;
-    }
-    this.#stage = "trailer";
+    if (this.#isLevel1 || (this.#application?.write(block, target) ?? true))
+      this.#stage = "trailer";
   }
 
   /** Finds the versions of a key that belong in the snapshot, newest first. */

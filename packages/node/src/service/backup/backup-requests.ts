@@ -17,7 +17,7 @@ import type { RequestContext } from "../request-context.ts";
 import { hasBacklog, readAppliedEntries } from "./applied-entries.ts";
 import { BackupStream, bytesToStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
 
-/** Each holds a copy of the application's state and of the leases. */
+/** Each holds a view of the application's state and a copy of the leases. */
 const STREAMING_MAX = 2;
 /** A backup that is not read for this long is dropped. */
 const IDLE_MS = 60_000;
@@ -138,7 +138,34 @@ export class BackupRequests {
     return { type: "OpenBackupReply", requestId, handle: this.#lastHandle, estimatedBytes };
   }
 
-  read({ requestId, handle }: ReadBackupRequest, owner: RequestContext): ClientReply | Refusal {
+  /**
+   * Chunks are assigned in the order of the requests. One that finds the application's next chunk
+   * not ready gets no data, and its reply is delayed so that the client does not spin.
+   */
+  read(
+    request: ReadBackupRequest,
+    owner: RequestContext,
+    done: (reply: ClientReply | Refusal) => void,
+  ): void {
+    const { store, clock } = this.#node;
+    const { requestId, handle } = request;
+    if (store.isLoading) this.restored();
+    const backup = this.#backups.get(handle);
+    const filling = backup?.owner === owner ? (backup.streaming?.stream.fill(clock) ?? null) : null;
+    if (filling === null) {
+      done(this.#guard(() => this.#read(request, owner)) ?? { code: "stopping" });
+      return;
+    }
+    const empty = {
+      type: "ReadBackupReply",
+      requestId,
+      data: new Uint8Array(0),
+      isLast: false,
+    } as const;
+    void filling.then(() => clock.soon(() => done(empty)));
+  }
+
+  #read({ requestId, handle }: ReadBackupRequest, owner: RequestContext): ClientReply | Refusal {
     const backup = this.#backups.get(handle);
     if (backup?.owner !== owner) return NOT_OPEN;
     if (backup.failure !== null) return backup.failure;

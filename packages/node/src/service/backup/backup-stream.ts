@@ -7,6 +7,7 @@ import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
 import { STAMPED_ROW_BYTES } from "../../kv/encoding/snapshot-format.ts";
 import { PAIR_HEADER_BYTES } from "../../kv/memory/value-slabs.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import { assert } from "../../raft/index.ts";
 
@@ -80,6 +81,11 @@ export class BackupStream {
 
   get isEnded(): boolean {
     return this.#isEnded;
+  }
+
+  /** See {@link StateSnapshot.fill}. */
+  fill(clock: Clock): Promise<void> | null {
+    return this.#snapshot.fill?.(clock) ?? null;
   }
 
   /**

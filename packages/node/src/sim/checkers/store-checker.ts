@@ -189,7 +189,7 @@ export class StoreChecker {
   /** A node loads few of its snapshots, so one is tried at every compaction point. */
   #checkSnapshot(node: NodeId, index: LogIndex, machine: KvStateMachine): void {
     const copy = new KvStateMachine();
-    restoreInto(copy, readAll(machine.view(), CHUNK_BYTES), CHUNK_BYTES);
+    restoreInto(copy, readAll(machine.storeView(), CHUNK_BYTES), CHUNK_BYTES);
     this.seen(`a snapshot of ${node}`, index, copy, true);
   }
 

@@ -1,6 +1,7 @@
 import type { ClusterId, RecoveryPlan, SurvivorLog } from "@quorate/wire";
 import type { BackupSource } from "@quorate/wire/backup";
-import type { RecoveredState } from "../../raft/index.ts";
+import type { Chunks } from "../../ports/state-machine.ts";
+import type { RecoveredState, SnapshotPoint } from "../../raft/index.ts";
 import type { DirectoryListener } from "../contracts/directory-listener.ts";
 import type { PeerRows } from "./waiting-directory.ts";
 
@@ -39,6 +40,8 @@ export interface KeptData {
   unseal(): void;
   /** Streams the snapshot to `listener`, and returns the log. */
   read(listener: DirectoryListener): Promise<RecoveredState>;
+  /** Reads that snapshot again, on demand. */
+  readSnapshot(point: SnapshotPoint): Chunks;
   /** When its snapshot was written, in ms since 1970. 0 without one. */
   snapshotTimeMs(): number;
   /** Null until a copy is complete. */

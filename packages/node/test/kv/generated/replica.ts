@@ -54,9 +54,9 @@ export class Replica {
   restored(revision: number): Replica {
     const [first = new Uint8Array(0), ofWhole] = (["current", "whole"] as const).map((content) => {
       let bytes: Uint8Array | undefined;
-      const restorer = new KvRestorer((state, application) => {
+      const restorer = new KvRestorer((state) => {
         beginLineage(state, revision, this.place.lastApplied);
-        bytes = readAll(new KvSnapshot(state, application, () => undefined), CHUNK_BYTES);
+        bytes = readAll(new KvSnapshot(state, null, () => undefined), CHUNK_BYTES);
       });
       restorer.write(readAll(this.store.view(content), CHUNK_BYTES));
       assert.equal(restorer.finish().stateHash, this.store.viewHash(content));

@@ -1,0 +1,55 @@
+import type { Clock } from "../ports/clock.ts";
+import type { AnyApplication } from "./application.ts";
+import { HostedApplication } from "./hosted-application.ts";
+
+/** The end of the last loan of each application. */
+const returned = new WeakMap<AnyApplication, Promise<unknown>>();
+
+/** The whole state of an application that no member is using. */
+export async function saveCopy(application: AnyApplication, clock: Clock): Promise<Uint8Array[]> {
+  const hosted = new HostedApplication(application);
+  const chunks: Uint8Array[] = [];
+  try {
+    for (const save = hosted.save(); !save.isEnded;) {
+      await save.fill(clock);
+      for (let chunk; (chunk = save.take()) !== null;) chunks.push(chunk);
+    }
+    return chunks;
+  } finally {
+    await hosted.close();
+  }
+}
+
+/** Loads `chunks`, which stay the caller's, even if the application has failed before. */
+export function loadCopy(
+  application: AnyApplication,
+  chunks: Iterable<Uint8Array>,
+  clock: Clock,
+): Promise<void> {
+  function* copies(): Iterable<Uint8Array> {
+    for (const chunk of chunks) yield Buffer.from(new Uint8Array(chunk).buffer);
+  }
+  return new HostedApplication(application).load(copies(), clock);
+}
+
+/**
+ * Lets `work` use the application of a node that is not a member, and then puts its state back. A
+ * recovery's copy and a restore may both want it, so they take turns.
+ */
+export function borrowApplication(
+  application: AnyApplication,
+  clock: Clock,
+  work: () => Promise<void>,
+): Promise<void> {
+  const run = async (): Promise<void> => {
+    const before = await saveCopy(application, clock);
+    try {
+      await work();
+    } finally {
+      await loadCopy(application, before, clock);
+    }
+  };
+  const loan = (returned.get(application) ?? Promise.resolve()).then(run, run);
+  returned.set(application, loan);
+  return loan;
+}

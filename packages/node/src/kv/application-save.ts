@@ -1,0 +1,120 @@
+import { types } from "node:util";
+import type { Clock } from "../ports/clock.ts";
+import { TimeSlice } from "../ports/time-slice.ts";
+import { assert } from "../raft/index.ts";
+import type { SavedChunks } from "./snapshot/saved-chunks.ts";
+
+/** Chunks are collected up to one of these limits, so that small ones share a write. */
+const BATCH_BYTES = 512 * 1024;
+const BATCH_CHUNKS = 4096;
+const BATCH_MS = 100;
+
+export type ChunkIterator = Iterator<unknown> | AsyncIterator<unknown>;
+
+interface SaveHost {
+  /** Throws if any method of the application has failed. */
+  requireSound(): void;
+  onThrown(cause: unknown): void;
+  onComplete(sizeBytes: number): void;
+  /** The application runs no more code for this save. */
+  onClosed(): void;
+}
+
+/** One call of an application's `save`. It asks for chunks only as fast as they are taken. */
+export class ApplicationSave implements SavedChunks {
+  readonly #iterator: ChunkIterator;
+  readonly #host: SaveHost;
+  readonly #queue: Uint8Array[] = [];
+  #sizeBytes = 0;
+  #stage: "open" | "complete" | "failed" | "released" = "open";
+  #pulling: Promise<void>;
+  #filling: Promise<void> | null = null;
+  #closing: Promise<void> | null = null;
+
+  constructor(state: Uint8Array | ChunkIterator, host: SaveHost) {
+    const isWhole = types.isUint8Array(state);
+    this.#iterator = isWhole ? [state].values() : state;
+    this.#host = host;
+    // A generator's body starts only now, and it must capture its view before the next command.
+    this.#pulling = this.#pull();
+    if (isWhole) this.#pulling = this.#pull();
+  }
+
+  get isEnded(): boolean {
+    return this.#stage === "complete" && this.#queue.length === 0;
+  }
+
+  /** @throws ApplicationError */
+  take(): Uint8Array | null {
+    this.#host.requireSound();
+    assert(this.#stage !== "released", "an abandoned save was read");
+    return this.#queue.shift() ?? null;
+  }
+
+  fill(clock: Clock): Promise<void> | null {
+    if (this.#stage !== "open" || this.#queue.length > 0) return null;
+    return (this.#filling ??= this.#pullBatch(clock));
+  }
+
+  release(): void {
+    void this.close();
+  }
+
+  /** Abandons the rest. Resolves once a generator has run its `finally`, and never rejects. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const isComplete = this.#stage === "complete";
+    this.#stage = "released";
+    this.#queue.length = 0;
+    try {
+      if (!isComplete) await this.#iterator.return?.();
+    } catch (cause) {
+      this.#host.onThrown(cause);
+    }
+    await this.#pulling;
+    this.#host.onClosed();
+  }
+
+  async #pullBatch(clock: Clock): Promise<void> {
+    const slice = new TimeSlice(clock);
+    const [endBytes, endMs] = [this.#sizeBytes + BATCH_BYTES, clock.nowMs() + BATCH_MS];
+    await this.#pulling;
+    for (let count = 0; count < BATCH_CHUNKS && this.#stage === "open"; count++) {
+      await (this.#pulling = this.#pull());
+      await slice.yieldIfOver();
+      if (this.#sizeBytes >= endBytes || clock.nowMs() >= endMs) break;
+    }
+    this.#filling = null;
+  }
+
+  /** Has its whole effect before it returns, if the iterator is synchronous. */
+  async #pull(): Promise<void> {
+    try {
+      this.#host.requireSound();
+      const next = this.#iterator.next();
+      const result = "then" in next ? await next : next;
+      if (this.#stage === "open") this.#accept(result);
+    } catch (cause) {
+      // A stream that is closed may reject the read in flight.
+      if (this.#stage === "released") return;
+      this.#stage = "failed";
+      this.#host.onThrown(cause);
+    }
+  }
+
+  #accept({ done, value }: IteratorResult<unknown, unknown>): void {
+    if (done === true) {
+      // Ignoring it would silently lose state.
+      if (types.isUint8Array(value)) throw new TypeError("a chunk must be yielded, not returned");
+      this.#stage = "complete";
+      this.#host.onComplete(this.#sizeBytes);
+      return;
+    }
+    if (!types.isUint8Array(value)) throw new TypeError("each chunk must be a Uint8Array");
+    this.#sizeBytes += value.length;
+    if (value.length > 0) this.#queue.push(new Uint8Array(value));
+  }
+}

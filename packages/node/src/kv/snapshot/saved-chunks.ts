@@ -1,0 +1,23 @@
+import type { Clock } from "../../ports/clock.ts";
+
+/** An application's state at one index, as a queue of chunks. None is empty. */
+export interface SavedChunks {
+  /** Removes the next chunk. Null if it is not ready, or at the end. */
+  take(): Uint8Array | null;
+  /** Whether all have been taken. */
+  readonly isEnded: boolean;
+  /** See `StateSnapshot.fill`. */
+  fill?(clock: Clock): Promise<void> | null;
+  release?(): void;
+}
+
+/** Empties `chunks` as they are taken, so that each can be freed. */
+export function queueOf(chunks: Uint8Array[]): SavedChunks {
+  chunks.reverse();
+  return {
+    take: () => chunks.pop() ?? null,
+    get isEnded() {
+      return chunks.length === 0;
+    },
+  };
+}
