@@ -107,7 +107,7 @@ test("a version that hashes differently passes both gates of a rolling restart, 
   await quorate.succeed("up", "--app", LEDGER);
   await quorate.run(["restart", "n1", "--no-wait"]);
   await until("the advice", async () =>
-    /n1 differs.*change its hashVersion/u.test((await quorate.run(["status"])).stdout),
+    /n1 differs.*change its hashVersion/u.test((await quorate.run(["status"])).stderr),
   );
 
   await quorate.succeed("up", "--app", ledgerWith(quorate, "v2", "hashVersion = 1;"));
