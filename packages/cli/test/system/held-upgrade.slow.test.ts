@@ -74,7 +74,7 @@ testWith(
     await site.shows(/format 7 is held/u);
     await site.succeed("finish-upgrade", "-y");
     const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
-    assert.deepEqual([again.isChanged, again.format], [false, 9]);
+    assert.deepEqual([again.isChanged, again.format], [false, 10]);
     await until("format 10 on every node", async () =>
       (await site.statuses()).every(({ format }) => format === 10),
     );
