@@ -761,12 +761,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     record({ session: sessionOperation }),
   ),
   ApplyReply: sometimesWith(
-    message("ApplyReply", {
-      requestId: integer,
-      index: integer,
-      term: integer,
-      answer: bytes(),
-    }),
+    message("ApplyReply", { requestId: integer, index: integer, term: integer, answer: bytes() }),
     fc.constant({ coversCommands: true as const }),
   ),
   Leases: sometimesWith(

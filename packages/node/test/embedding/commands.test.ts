@@ -10,12 +10,12 @@ test("commands: one whose leader stops before it replies is applied once, with t
   const nodes = await members.startThree(() => ({ counter: counters.create() }));
   const client = new QuorateClient({ endpoints: Object.values(members.founders), ...PATIENT });
   t.after(() => client.close());
-  const beforeMs = Date.now();
+  const before = await client.put("key", "value");
   counters.isArmed = true;
   assert.equal(countIn(await client.apply(FATAL)), 2);
   const { index, timeMs } = counters.contexts.get(2) ?? assert.fail();
-  assert.ok(timeMs >= beforeMs && timeMs <= Date.now());
-  assert.ok(index > (counters.contexts.get(1)?.index ?? Infinity));
+  assert.equal(await client.revisionAt(new Date(timeMs)), before.revision);
+  assert.ok(index > before.index);
 
   const failed = await Promise.race(nodes.map((node) => node.failed.then(() => node)));
   await failed.stop();

@@ -337,10 +337,8 @@ function replyFor(
       const { created, at } = result;
       return { type: "PutReply", requestId, index: at.index, term: at.term, revision, created };
     }
-    case "deleted": {
-      const { deleted, at } = result;
-      return { type: "DeleteReply", requestId, ...at, revision, deleted };
-    }
+    case "deleted":
+      return { type: "DeleteReply", requestId, ...result.at, revision, deleted: result.deleted };
     case "sessionOpened":
     case "sessionKept": {
       const { sessionId, ttlMs } = result;
@@ -360,21 +358,13 @@ function replyFor(
       const message = `serial ${result.serial} was already acknowledged, and its reply has been discarded`;
       return { code: "invalid", outcome: "unknown", message };
     }
-    case "txnAnswer": {
-      const { at, answer } = result;
-      return { type: "TxnReply", requestId, ...at, revision, answer };
-    }
+    case "txnAnswer":
+      return { type: "TxnReply", requestId, ...result.at, revision, answer: result.answer };
     case "applicationAnswer": {
       if (result.isMalformed === true) return MALFORMED_REPLY;
       const { index, term } = result.original ?? applied;
-      return {
-        type: "ApplyReply",
-        requestId,
-        index,
-        term,
-        answer: result.answer,
-        ...coverageOf(store),
-      };
+      const { answer } = result;
+      return { type: "ApplyReply", requestId, index, term, answer, ...coverageOf(store) };
     }
     case "commandApplied":
       return FORGOTTEN_REPLY;
