@@ -128,7 +128,11 @@ test("application: a promise, or a state that is not bytes, is a failure that la
   ] as const;
   for (const [code, method, message] of wrongResults) {
     const hosted = new HostedApplication(Object.assign(new Journal(), { [code]: method }));
-    assert.throws(() => hosted[code](bytes("")), { name: "ApplicationError", code, message });
+    assert.throws(() => hosted[code](bytes(""), { index: 1, timeMs: 1 }), {
+      name: "ApplicationError",
+      code,
+      message,
+    });
     await assert.rejects(hosted.load([], systemClock), { code });
   }
 });

@@ -52,7 +52,7 @@ function replyOf(result: KvResult): Uint8Array | string {
 
 test("commands: retries get the original reply, whenever a snapshot replaces the member", async () => {
   for (let seed = 1; seed <= 8; seed++) {
-    const random = new SeededRandom(seed);
+    const random = new SeededRandom(`seed ${seed}`);
     let member = new Member();
     const replies = new Map<number, Uint8Array>();
     for (let step = 0, ackedBelow = 1; step < 60; step++) {
