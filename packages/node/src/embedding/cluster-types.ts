@@ -1,13 +1,13 @@
 import type { QuorateClient } from "@quorate/client/lib";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 import type { RunningNode } from "./start-node.ts";
 
 export interface ClusterOptions {
   /** Number of nodes. Default: 3. */
   readonly size?: number;
   /**
-   * Runs each node as a daemon, which a test can kill, pause and partition. Daemons take no
-   * `application`. Default: false, and the nodes run in this process.
+   * Runs each node as a daemon, which a test can kill, pause and partition. Daemons take their
+   * application as a module: `settings: { app: path }`. Default: false, and the nodes run in this process.
    */
   readonly daemons?: boolean;
   /** Whether the nodes require TLS and authentication, with a new cluster key. Default: false. */
@@ -15,7 +15,7 @@ export interface ClusterOptions {
   /** Whether the nodes also serve etcd's API, on free ports. Default: false. */
   readonly etcd?: boolean;
   /** Creates the application for each node. */
-  readonly application?: () => Application;
+  readonly application?: () => AnyApplication;
   /** A backup from which the cluster gets its first data. */
   readonly restoreFrom?: string;
   /** Called when a node has stopped by itself, as for `startNode`. Default for daemons: a process warning. */

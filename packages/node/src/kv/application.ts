@@ -8,8 +8,11 @@
  * buffer that you returned.
  */
 export interface Application {
-  /** Applies a committed command and returns the reply for its sender. */
-  apply(command: Uint8Array): Uint8Array;
+  /**
+   * Applies a committed command and returns the reply for its sender. A node always passes one
+   * context: write `apply(command, { index, timeMs })`. Your own calls may leave it out.
+   */
+  apply(command: Uint8Array, ...context: CommandContext[]): Uint8Array;
   /** Returns the whole state, for a snapshot. */
   save(): Uint8Array;
   /** Replaces the whole state with one that {@link Application.save} returned on any member. */
@@ -17,7 +20,42 @@ export interface Application {
   /**
    * Returns a value that is equal on two members exactly when their states are. If this method
    * exists, the members use it to compare their states. It is called about once a second during
-   * writes, and for every status request.
+   * commands, and for a status, but never twice for the same state.
    */
   hash?(): Uint8Array | string;
+  /**
+   * Change it in a release whose `hash` gives another value for the same state. Only members with the
+   * same number are compared. From 0, the default, to 31.
+   */
+  readonly hashVersion?: number;
 }
+
+/** Where and when a command entered the log. It is the same on every member and on every replay. */
+export interface CommandContext {
+  /** The index of its log entry. It grows with every command, but has gaps. */
+  readonly index: number;
+  /**
+   * The leader's clock when it proposed the command, in ms since 1970. It goes back if that clock
+   * does, or if the next leader's is behind. It is 0 in a log from before data format 9.
+   */
+  readonly timeMs: number;
+}
+
+/** An {@link Application} with a large state, which it saves and loads in chunks while the node runs. */
+export interface StreamingApplication extends Omit<Application, "save" | "load"> {
+  /**
+   * Captures the state at once, and then yields it in chunks. Commands are applied between chunks,
+   * and must not change what was captured. A generator captures it before its first `yield` or
+   * `await`. Several saves may be open, and any may be abandoned, so clean up in `finally`.
+   */
+  save(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  /**
+   * Takes the place of `load`. Replaces the whole state with the chunks that `save` yielded on any
+   * member, except empty ones. The snapshot has been verified, and no other method runs meanwhile,
+   * so it may drop the old state first. If the node stops, `chunks` throws.
+   */
+  loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+}
+
+/** Either kind of custom state machine. */
+export type AnyApplication = Application | StreamingApplication;

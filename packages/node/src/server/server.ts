@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
 import { formatAddress, systemStack } from "@quorate/wire/net";
+import { RequestError } from "@quorate/client/lib";
 import type { Logger } from "pino";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { ConfigError } from "../config/config-error.ts";
@@ -10,7 +11,7 @@ import { withDefaults } from "../config/settings.ts";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import { assembleJoiner } from "../founding/founding-assembly.ts";
 import type { Joiner } from "../founding/joiner.ts";
-import type { Application } from "../kv/application.ts";
+import type { AnyApplication } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
@@ -56,7 +57,7 @@ import { systemRandom } from "./system-random.ts";
 /** Optional hooks, and replacements for the system's clock and random source. */
 export interface ServerDependencies {
   /** A state machine that all members run alongside the key-value store. Default: none. */
-  readonly application?: Application;
+  readonly application?: AnyApplication;
   /** Default: no log. */
   readonly log?: Logger;
   /** The node's certificate, if the caller has opened it. The server closes it. Default: from `config`. */
@@ -159,8 +160,11 @@ async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<Qu
       onSnapshotAgain: () => state.restart(),
     });
     isOpen = true;
-    return await serve(config, storage, dependencies, () => {
-      state.finish(config.dataDirectory);
+    return await serve(config, storage, dependencies, async () => {
+      await state.finish(config.dataDirectory, storage.snapshots, (bytes) => {
+        dependencies.signal?.throwIfAborted();
+        progress.reached("snapshot", bytes);
+      });
       return store;
     });
   } finally {
@@ -191,7 +195,7 @@ async function serve(
   config: NodeConfig,
   storage: SqliteStorage,
   dependencies: Opened,
-  restoredStore: () => KvStateMachine,
+  restoredStore: () => Promise<KvStateMachine>,
 ): Promise<QuorateServer> {
   const { warning } = storage;
   if (warning !== null) {
@@ -199,7 +203,7 @@ async function serve(
     (dependencies.log ?? silentLogger()).warn({ code: "damaged" }, text);
   }
   try {
-    const server = new QuorateServer(config, storage, dependencies, restoredStore());
+    const server = new QuorateServer(config, storage, dependencies, await restoredStore());
     await server.open();
     storage.forgetRecoveredEntries();
     return server;
@@ -418,17 +422,19 @@ export class QuorateServer {
    * Resolves once this server has applied every change that any member acknowledged before the
    * call. Reads of its local state are then linearizable (Diss. §6.4).
    *
-   * @throws Error if there is no leader after `leaderWaitMs`, or if the server stops.
+   * @throws RequestError `noLeader` after `leaderWaitMs` without one, or `stopping`.
    */
-  async caughtUp(leaderWaitMs = 0): Promise<void> {
+  async caughtUp(leaderWaitMs = 0, isAbandoned: () => boolean = () => false): Promise<void> {
     const deadlineMs = this.#clock.nowMs() + leaderWaitMs;
     for (;;) {
       const outcome = await new Promise<ReadOutcome>((done) => this.#node.driver.readIndex(done));
       // Checked even after `ready`: a later entry in the same turn may have failed halfway.
       if (this.#failure !== null) throw this.#failure;
       if (outcome.kind === "ready") return;
-      if (outcome.code === "stopping" || this.#clock.nowMs() >= deadlineMs) {
-        throw new Error(`cannot confirm that this node has caught up: ${outcome.code}`);
+      const code = outcome.code === "stopping" ? "stopping" : "noLeader";
+      if (code === "stopping" || this.#clock.nowMs() >= deadlineMs || isAbandoned()) {
+        const message = `cannot confirm that this node has caught up: ${outcome.code}`;
+        throw new RequestError(code, "notApplied", { message });
       }
       await delay(this.#config.heartbeatIntervalMs);
     }
@@ -485,6 +491,7 @@ export class QuorateServer {
     await this.#etcd?.close();
     await this.#monitor?.close();
     this.#tls?.close();
+    await this.#node.store.close();
     await this.#storage.close();
     this.#boundary?.close();
   }

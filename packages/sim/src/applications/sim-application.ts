@@ -1,0 +1,65 @@
+import { crc32 } from "node:zlib";
+import type { CommandContext, StreamingApplication } from "@quorate/node/internal/kv/application";
+import type { Boot } from "../machine/node-settings.ts";
+
+const CHUNKS = 4;
+/** Long enough for commands and faults to fall between two chunks. */
+const PAUSE_MAX_MS = 20;
+
+/** What one member did with one command. */
+export interface Execution {
+  readonly id: string;
+  readonly index: number;
+  /** It depends on this command and all earlier ones, with their indexes and times. */
+  readonly reply: string;
+  /** The state had this command already. */
+  readonly isRepeat: boolean;
+}
+
+/** A journal of commands, so that no command is idempotent. */
+export class SimApplication implements StreamingApplication {
+  #ids: string[] = [];
+  #checksum = 0;
+  readonly #onExecuted: (execution: Execution) => void;
+  readonly #pause: () => Promise<void>;
+
+  constructor({ clock, random }: Boot, onExecuted: (execution: Execution) => void) {
+    this.#onExecuted = onExecuted;
+    const pauses = random.fork("application");
+    this.#pause = () =>
+      new Promise((resolve) => void clock.after(pauses.below(PAUSE_MAX_MS), resolve));
+  }
+
+  apply(command: Uint8Array, { index, timeMs }: CommandContext): Uint8Array {
+    const id = Buffer.from(command).toString();
+    const isRepeat = this.#ids.includes(id);
+    this.#ids.push(id);
+    this.#checksum = crc32(`${id} ${index} ${timeMs}`, this.#checksum);
+    const reply = this.hash();
+    this.#onExecuted({ id, index, reply, isRepeat });
+    return Buffer.from(reply);
+  }
+
+  async *save(): AsyncIterable<Uint8Array> {
+    const words = [this.#checksum, ...this.#ids];
+    const perChunk = Math.ceil(words.length / CHUNKS);
+    while (words.length > 0) {
+      await this.#pause();
+      yield Buffer.from(words.splice(0, perChunk).join(" "));
+    }
+  }
+
+  /** It loads in place, so a command that is applied meanwhile gets a wrong reply. */
+  async loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.#ids = [];
+    for await (const chunk of chunks) {
+      this.#ids.push(...Buffer.from(chunk).toString().split(" "));
+      await this.#pause();
+    }
+    this.#checksum = Number(this.#ids.shift());
+  }
+
+  hash(): string {
+    return `${this.#ids.length} commands with checksum ${this.#checksum}`;
+  }
+}
