@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { dialerFor } from "@quorate/client/credentials";
 import { clientHello } from "@quorate/wire";
 import { systemStack } from "@quorate/wire/net";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
@@ -64,7 +65,13 @@ test("streaming: its chunks survive a recovery, a backup and a restore", async (
   await client.saveBackup(restoreFrom, PATIENT);
 
   await nodes[1]?.stop();
-  const admin = { stack: systemStack, hello: clientHello("test", "test"), endpoints, ...PATIENT };
+  const admin = {
+    stack: systemStack,
+    dialer: dialerFor({}),
+    hello: clientHello("test", "test"),
+    endpoints,
+    ...PATIENT,
+  };
   const { plan } = await eventually("a plan", () => planRecovery(admin).catch(() => null));
   await applyRecovery({ ...admin, planId: plan.id, lost: ["n2"], wallMs: () => 0 });
   await nodes[0]?.caughtUp();
