@@ -3,7 +3,7 @@ import type { Mutant } from "../mutant.ts";
 const KV = "packages/node/src/kv";
 const TEST = "packages/node/test/kv/command-sessions.test.ts";
 
-/** Breaks of an application's commands and snapshots. Runs with applications find these too. */
+/** Breaks of an application's commands. Runs with applications find these too. */
 export const COMMAND_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
@@ -12,13 +12,5 @@ export const COMMAND_MUTANTS: readonly Mutant[] = [
     find: "if (known !== undefined) {",
     replace: 'if (known !== undefined && known.kind !== "commandApplied") {',
     test: TEST,
-  },
-  {
-    rule: "store",
-    name: "application-snapshot-is-torn",
-    file: `${KV}/application-save.ts`,
-    find: "this.#pulling = this.#pull();\n    if (isWhole)",
-    replace: "this.#pulling = Promise.resolve();\n    if (isWhole)",
-    test: "packages/node/test/kv/streaming-application.test.ts",
   },
 ];

@@ -2,9 +2,25 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SIMULATED_APPLICATION_MUTANTS } from "../../mutants/catalogue/applications.ts";
 import { SIMULATED_MIRROR_MUTANTS } from "../../mutants/catalogue/mirrors.ts";
+import type { Mutant } from "../../mutants/mutant.ts";
 import { firstBrokenSeed } from "./mutant-runs.ts";
 
-for (const mutant of [...SIMULATED_APPLICATION_MUTANTS, ...SIMULATED_MIRROR_MUTANTS]) {
+/** Later chunks come from the live state, not from the view that `save` captured. */
+const TORN_SNAPSHOT: Mutant = {
+  rule: "store",
+  name: "application-snapshot-is-torn",
+  file: "packages/sim/src/applications/sim-application.ts",
+  find: "await this.#pause();\n      yield",
+  replace:
+    "const had = this.#ids.length; await this.#pause(); words.push(...this.#ids.slice(had)); yield",
+  test: "scripts/simulate/proof/application-bugs.test.ts",
+};
+
+for (const mutant of [
+  TORN_SNAPSHOT,
+  ...SIMULATED_APPLICATION_MUTANTS,
+  ...SIMULATED_MIRROR_MUTANTS,
+]) {
   test(`runs with applications find ${mutant.name}`, async (t) => {
     const found = await firstBrokenSeed(t, mutant, "applications");
     assert.match(found, /^seed \d+ broke "(?!No Exception)/u);

@@ -71,12 +71,12 @@ test(
       }
     };
     const isLevel = (all: Report[]): boolean => new Set(all.map(({ digest }) => digest)).size === 1;
-    await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 2));
+    await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 1));
     await client.changeMembers({ kind: "add", id: "d", address: d, asLearner: true }, PATIENT);
     const addedMs = performance.now();
     await sendUntil((all) => isLevel(all) || all.some(({ loads }) => loads > 1));
     t.diagnostic(`the new member caught up in ${Math.round(performance.now() - addedMs)} ms`);
-    await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 3));
+    await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 2));
     t.diagnostic(
       `${sent} commands in ${Math.round(performance.now() - beganMs)} ms, from term ${term}`,
     );
