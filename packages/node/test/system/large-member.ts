@@ -19,7 +19,7 @@ let [saves, loads, digest] = [0, 0, 0];
 
 function setPage(at: number, page: Uint8Array): void {
   const old = pages[at];
-  digest ^= crc32(page, at) ^ (old === undefined ? 0 : crc32(old, at));
+  digest += crc32(page, at) - (old === undefined ? 0 : crc32(old, at));
   pages[at] = page;
 }
 
