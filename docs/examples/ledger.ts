@@ -56,6 +56,7 @@ export class Ledger implements Application {
   }
 }
 
+// oxlint-disable-next-line import/no-default-export -- The daemon runs the default export.
 export default function createLedger(): Application {
   return new Ledger();
 }

@@ -63,7 +63,10 @@ export function validate(application: AnyApplication): void {
       throw new TypeError(`application.${name} must be synchronous${INSTEAD[name] ?? ""}`);
     }
   }
-  const { hashVersion = 0 } = application;
+  validateHashVersion(application);
+}
+
+function validateHashVersion({ hashVersion = 0 }: AnyApplication): void {
   if (!Number.isInteger(hashVersion) || hashVersion < 0 || hashVersion > 31) {
     throw new TypeError("application.hashVersion must be a whole number from 0 to 31");
   }

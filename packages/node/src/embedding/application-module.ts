@@ -22,8 +22,9 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
     }
   };
   await attempt("cannot be read", "the path of a JavaScript or TypeScript module", () => {
-    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true)
+    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
       throw new Error("no such file");
+    }
   });
   const module = await attempt(
     "failed to load",
