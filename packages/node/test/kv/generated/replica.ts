@@ -6,7 +6,8 @@ import { hasFeature } from "../../../src/kv/primitives/features.ts";
 import { KvRestorer } from "../../../src/kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../../../src/kv/snapshot/kv-snapshot.ts";
 import { beginLineage } from "../../../src/kv/snapshot/restored-state.ts";
-import { rangeAt, readAll, restoreInto } from "../store-under-test.ts";
+import { systemClock } from "../../../src/server/system-clock.ts";
+import { rangeAt, readAll } from "../store-under-test.ts";
 import { comparable } from "./comparable.ts";
 import type { Step } from "./generated-run.ts";
 import type { Call } from "./store-node.ts";
@@ -32,15 +33,25 @@ export class Replica {
   #lastLevel1Revision = 0;
 
   /** `place` is what {@link Replica.place} was when the snapshot began. */
-  static load(snapshot: Uint8Array, place: Replica["place"], chunkBytes: number): Replica {
+  static async load(
+    snapshot: Uint8Array,
+    place: Replica["place"],
+    chunkBytes: number,
+  ): Promise<Replica> {
     const replica = new Replica();
     // A node checks each snapshot like this before it compacts its log.
     const check = replica.store.check();
+    const restorer = replica.store.restore();
     for (let at = 0; at < snapshot.length; at += chunkBytes) {
-      check.write(snapshot.subarray(at, at + chunkBytes));
+      const chunk = Uint8Array.from(snapshot.subarray(at, at + chunkBytes));
+      check.write(chunk);
+      restorer.write(chunk);
+      // Exposes a restorer that keeps a view of it.
+      chunk.fill(0xee);
     }
     check.finish();
-    restoreInto(replica.store, snapshot, chunkBytes);
+    await restorer.loadApplication?.([snapshot], systemClock);
+    restorer.finish();
     replica.#node.lastApplied = place.lastApplied;
     replica.#lastLevel1Revision = place.lastLevel1Revision;
     return replica;
@@ -51,7 +62,7 @@ export class Replica {
   }
 
   /** The first node of a cluster that is restored from a backup of this one, at `revision`. */
-  restored(revision: number): Replica {
+  async restored(revision: number): Promise<Replica> {
     const [first = new Uint8Array(0), ofWhole] = (["current", "whole"] as const).map((content) => {
       let bytes: Uint8Array | undefined;
       const restorer = new KvRestorer((state) => {
@@ -63,7 +74,7 @@ export class Replica {
       return bytes;
     });
     assert.deepEqual(first, ofWhole, "the history in a backup has affected the restore");
-    const restored = Replica.load(first, this.place, CHUNK_BYTES);
+    const restored = await Replica.load(first, this.place, CHUNK_BYTES);
     assert.deepEqual(comparable(restored.#rangeAt(0)), comparable(this.#rangeAt(0)));
     return restored;
   }

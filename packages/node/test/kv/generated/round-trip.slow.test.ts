@@ -13,11 +13,11 @@ const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LEVELS = Array.from({ length: NEWEST_LEVEL }, (_, at) => (at + 1) as StoreLevel);
 
 /** `choose` selects among the cuts, which are grouped by prefix. */
-function checkSeeds(
+async function checkSeeds(
   quickSeeds: number,
   options: RunOptions,
   choose: (cuts: Cut[][], random: SeededRandom) => Cut[],
-): void {
+): Promise<void> {
   for (let seed = 1; seed <= quickSeeds * (IS_LONG ? 12 : 1); seed++) {
     const random = new SeededRandom(`seed ${seed} of ${JSON.stringify(options)}`);
     let where = "while the requests were sent";
@@ -25,7 +25,7 @@ function checkSeeds(
       const { steps } = generateRun(random, options);
       for (const cut of choose(cutsOf(steps), random)) {
         where = `at ${JSON.stringify(cut)}`;
-        checkRoundTrip(steps, cut, random.fork(where));
+        await checkRoundTrip(steps, cut, random.fork(where));
       }
     } catch (cause) {
       throw new Error(`seed ${seed} failed ${where}: ${String(cause)}`, { cause });
@@ -40,18 +40,20 @@ const someCuts =
 
 // Rules: 44
 for (const level of LEVELS) {
-  test(`round trip at level ${level}: after every prefix, with a compaction at every revision`, () => {
-    checkSeeds(level === NEWEST_LEVEL ? 6 : 2, { requests: 25, level }, (cuts) => cuts.flat());
+  test(`round trip at level ${level}: after every prefix, with a compaction at every revision`, async () => {
+    await checkSeeds(level === NEWEST_LEVEL ? 6 : 2, { requests: 25, level }, (cuts) =>
+      cuts.flat(),
+    );
   });
 
-  test(`round trip at level ${level}: at random points of long runs`, () => {
-    checkSeeds(level === NEWEST_LEVEL ? 12 : 3, { requests: 250, level }, someCuts(5));
+  test(`round trip at level ${level}: at random points of long runs`, async () => {
+    await checkSeeds(level === NEWEST_LEVEL ? 12 : 3, { requests: 250, level }, someCuts(5));
   });
 }
 
-test("round trip: after a restore from a backup, at every level", () => {
+test("round trip: after a restore from a backup, at every level", async () => {
   for (const level of LEVELS) {
-    checkSeeds(2, { requests: 120, level }, (cuts, random) =>
+    await checkSeeds(2, { requests: 120, level }, (cuts, random) =>
       someCuts(3)(cuts.slice(1), random).map(({ prefix }) => ({
         prefix,
         compactRevision: null,
@@ -61,9 +63,9 @@ test("round trip: after a restore from a backup, at every level", () => {
   }
 });
 
-test("round trip: with the longest values, before and after the level that allows them", () => {
+test("round trip: with the longest values, before and after the level that allows them", async () => {
   for (const level of [5, NEWEST_LEVEL] as const) {
-    checkSeeds(3, { requests: 150, level, valueBytes: VALUE_MAX_BYTES }, someCuts(2));
+    await checkSeeds(3, { requests: 150, level, valueBytes: VALUE_MAX_BYTES }, someCuts(2));
   }
 });
 

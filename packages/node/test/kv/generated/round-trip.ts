@@ -25,18 +25,22 @@ type Played = readonly [step: Step, outcome: unknown];
  * the original as it was at the cut, give the same results for the rest of the run, and survive a
  * second save and load.
  */
-export function checkRoundTrip(steps: readonly Step[], cut: Cut, random: SeededRandom): void {
+export async function checkRoundTrip(
+  steps: readonly Step[],
+  cut: Cut,
+  random: SeededRandom,
+): Promise<void> {
   let original = new Replica();
   for (const [at, step] of steps.slice(0, cut.prefix).entries()) {
     if ("entry" in step) original.play(step);
-    if (at + 1 === cut.restoredAfter) original = original.restored(RESTORED_REVISION);
+    if (at + 1 === cut.restoredAfter) original = await original.restored(RESTORED_REVISION);
   }
   if (cut.compactRevision !== null) compact(original, cut.compactRevision, random);
   const { place } = original;
   const expected = original.observe();
   const rest = steps.slice(cut.prefix);
   const { bytes, played } = saveDuring(original, rest, random);
-  const copy = Replica.load(bytes, place, chunkBytesFor(bytes.length, random));
+  const copy = await Replica.load(bytes, place, chunkBytesFor(bytes.length, random));
   assert.deepEqual(copy.observe(), expected);
 
   for (const [step, outcome] of played) assert.deepEqual(copy.play(step), outcome);
@@ -45,7 +49,7 @@ export function checkRoundTrip(steps: readonly Step[], cut: Cut, random: SeededR
   assert.deepEqual(copy.observe(), last);
 
   const again = readAll(copy.store.snapshot(), 64 * 1024);
-  const second = Replica.load(again, copy.place, chunkBytesFor(again.length, random));
+  const second = await Replica.load(again, copy.place, chunkBytesFor(again.length, random));
   assert.deepEqual(second.observe(), last);
   for (const replica of [original, copy, second]) {
     replica.play(replica.compaction(replica.store.revision));
