@@ -171,7 +171,10 @@ export class LabCluster {
    */
   async poll(what: string, attempt: () => Promise<boolean>): Promise<void> {
     let refusal = "";
-    for (const endMs = performance.now() + this.#polling.timeoutMs; performance.now() < endMs;) {
+    const endMs = performance.now() + this.#polling.timeoutMs;
+    for (let isLast = false; !isLast;) {
+      // The last attempt begins after the deadline, which may have passed during a Ctrl-Z.
+      isLast = performance.now() >= endMs;
       this.#signal.throwIfAborted();
       try {
         if (await attempt()) return;

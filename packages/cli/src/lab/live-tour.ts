@@ -10,11 +10,17 @@ const READING_MS = 6000;
 /** Nobody scripts these elections, so one may take many rounds. */
 const PATIENCE = { timeoutMs: 180_000, intervalMs: 200 } as const;
 
-const THINGS_TO_TRY = [
-  "1. Kill a follower (x), then write (w): a majority still commits.",
-  "2. Kill the leader (X), start that follower (r), time it out (o): it loses.",
-  "3. With two nodes down, time out two others at once (o ↓ o): a split vote.",
-];
+/** The last one leaves no majority, so that no leader can repair the old log before it is refused. */
+function thingsToTry(ids: readonly NodeId[], leader: NodeId): string[] {
+  // The rivals are neighbours, so that one key moves from the first to the second.
+  const rivals = ids.indexOf(leader) < 2 ? ids.slice(-2) : ids.slice(0, 2);
+  const [first, second] = ids.filter((id) => id !== leader && !rivals.includes(id));
+  return [
+    `1. Kill ${first} (x), then write (w): a majority still commits.`,
+    `2. Kill ${second} too. Time out ${rivals.join(" and ")} at once (o ↓ o): a split vote.`,
+    `3. Kill all but one follower. Start ${first} (r): its old log gets no vote (o).`,
+  ];
+}
 
 /** The tour for a terminal: it runs a slow cluster, which the dashboard shows, and then hands it over. */
 export class LiveTour {
@@ -47,14 +53,18 @@ export class LiveTour {
 
   async play(): Promise<void> {
     try {
-      await this.#splitBrain(await this.#failover(await this.#firstWrite()));
-      this.guide.handOver("The cluster is yours. Three things to try", THINGS_TO_TRY);
+      await this.#firstWrite();
+      await this.#failover();
+      await this.#splitBrain();
+      const { ids } = this.#cluster.daemons;
+      const things = thingsToTry(ids, await this.#leaderOf(ids));
+      this.guide.handOver("The cluster is yours. Three things to try", things);
     } finally {
       await this.#cluster.close();
     }
   }
 
-  async #firstWrite(): Promise<NodeId> {
+  async #firstWrite(): Promise<void> {
     this.guide.say(
       "Tour 1/6: An election",
       "Five real processes, slowed down. Each waits for a random time. The first to time out starts a new term, and needs 3 of the 5 votes to become the leader.",
@@ -67,11 +77,11 @@ export class LiveTour {
     );
     await this.#write(leader, "1");
     await this.#pause();
-    return leader;
   }
 
-  async #failover(old: NodeId): Promise<NodeId> {
+  async #failover(): Promise<void> {
     const { daemons } = this.#cluster;
+    const old = await this.#leaderOf(daemons.ids);
     this.guide.say(
       "Tour 3/6: The leader dies",
       `We kill ${old} with kill -9. Nobody tells the others: they notice only that its heartbeats no longer reset their timers. Watch the shortest one.`,
@@ -88,11 +98,11 @@ export class LiveTour {
     daemons.start(old);
     await this.#leaderOf(daemons.ids);
     await this.#pause();
-    return leader;
   }
 
-  async #splitBrain(old: NodeId): Promise<void> {
+  async #splitBrain(): Promise<void> {
     const cluster = this.#cluster;
+    const old = await this.#leaderOf(cluster.daemons.ids);
     const [ally = old, ...majority] = cluster.daemons.ids.filter((id) => id !== old);
     await this.#announce(
       "Tour 5/6: A split brain",

@@ -150,19 +150,32 @@ test("live view: the tour's three things to try end as it promises", async () =>
   watched.kill("n2");
   watched.put("n1", "1");
   assert.match((await watched.pass(2000)).sentence, /n3, n4 and n5 store it; a majority has it/u);
-  watched.kill("n1");
-  assert.match((await watched.pass(1000)).sentence, /^No leader sends heartbeats/u);
+  watched.kill("n3");
+  watched.timeOut("n4");
+  await watched.pass(250);
+  watched.timeOut("n5");
+  assert.match((await watched.pass(1250)).sentence, /n1 votes for n4: a split vote/u);
+  watched.timeOut("n4");
+  await watched.pass(3000);
+  watched.kill("n4");
+  watched.kill("n5");
   watched.real.restart("n2");
   watched.timeOut("n2");
   assert.match(
     (await watched.pass(1250)).sentence,
-    /n3, n4 and n5 refuse, each because its own log is longer/u,
+    /old term; n1 refuses, and tells it of term 3/u,
   );
-  watched.kill("n2");
-  watched.timeOut("n3");
-  await watched.pass(250);
-  watched.timeOut("n4");
-  assert.match((await watched.pass(1250)).sentence, /n5 votes for n3: a split vote/u);
+  watched.timeOut("n2");
+  assert.match(
+    (await watched.pass(1250)).sentence,
+    /n1 refuses because its own log ends in a later/u,
+  );
+});
+
+test("live view: without the leader's heartbeats, the timers run down", async () => {
+  const watched = await Watched.led();
+  watched.kill("n1");
+  assert.match((await watched.pass(1000)).sentence, /^No leader sends heartbeats/u);
 });
 
 test("live view: a deposed leader's write is never shown as committed", async () => {

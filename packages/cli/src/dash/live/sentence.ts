@@ -34,6 +34,7 @@ export function sentenceOf(view: ClusterView, activity: Activity): string {
     ...(win === undefined || !stillLeads(win) ? [] : [electionNews(win, events, view)]),
     ...(write !== null && stillLeads(write.proposal) ? [writeNews(write, view)] : []),
     ...(leaders.length === 0 ? [] : repairNews(view, activity)),
+    ...events.flatMap(oldTermNews),
   ].filter(isFresh);
   // A minority campaigns again and again, and must not interrupt the story of the majority.
   const { sides } = liveScene(view, null);
@@ -49,6 +50,14 @@ export function sentenceOf(view: ClusterView, activity: Activity): string {
     latestOf(events.filter(isFresh).flatMap(resignation)) ??
     routine(view, running, leaders)
   );
+}
+
+/** A node that has been away campaigns in a term that the others have left. */
+function oldTermNews({ nodeId, fact, before, after, atMs }: LiveEvent): News[] {
+  if (fact.kind !== "receive" || fact.message.type !== "RequestVoteReply") return [];
+  if (after.term === before.term) return [];
+  const text = `${nodeId} asks for votes in an old term; ${fact.peer} refuses, and tells it of term ${after.term}. ${nodeId} can try again at its next timeout.`;
+  return [{ text, atMs }];
 }
 
 function resignation({ nodeId, fact, before, after, atMs }: LiveEvent): News[] {
@@ -164,6 +173,7 @@ function routine(
 ): string {
   const ids = leaders.map(({ id }) => id);
   const [leader] = ids;
+  if (running.length === 0) return "No node replies.";
   if (running.length < report.quorum) {
     return `A majority is ${report.quorum} nodes, and with ${running.length} running, nobody is elected and nothing is committed.`;
   }
@@ -173,6 +183,7 @@ function routine(
   if (leader === undefined) {
     return "No leader sends heartbeats, so the election timers run down: the first node to reach zero will ask for votes.";
   }
+  if (report.size === 1) return `${leader} is the only voter, so it is a majority by itself.`;
   const cutOff = report.cuts.filter(({ from }) => from === leader).map(({ to }) => to);
   return cutOff.length === 0
     ? `${leader} is the leader: each of its heartbeats resets a follower's election timer, so nobody starts an election.`
