@@ -211,9 +211,10 @@ function absenceOf(
   lost: NodeLink | null,
   nowMs: number,
 ): Pick<NodeRow, "forMs" | "note"> {
-  return lost === null
-    ? { forMs: null, note: null }
-    : { forMs: nowMs - (lost.lostAtMs ?? lost.sinceMs), note: noteOf(state, lost, nowMs) };
+  if (lost === null) return { forMs: null, note: null };
+  // A process is known to be paused or gone before its link notices.
+  const lostAtMs = lost.verdict === "live" ? lost.lastHeardMs : lost.lostAtMs;
+  return { forMs: nowMs - (lostAtMs ?? lost.sinceMs), note: noteOf(state, lost, nowMs) };
 }
 
 /** The leader's matchIndex may be more recent than the node's last status. */

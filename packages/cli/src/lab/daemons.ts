@@ -59,7 +59,14 @@ export class Daemons {
 
   private constructor(claim: PortClaim) {
     this.#claim = claim;
+    process.once("exit", this.#discard);
   }
+
+  /** A closed terminal exits the process without disposing, and a paused node cannot notice that. */
+  readonly #discard = (): void => {
+    for (const id of this.up) this.processOf(id).signal("SIGKILL");
+    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
+  };
 
   get ids(): NodeId[] {
     const { voters, spares = 0 } = this.#cast;
@@ -141,7 +148,8 @@ export class Daemons {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.up.map((id) => this.kill(id)));
     this.#claim.release();
-    rmSync(this.#folder, { recursive: true, force: true });
+    process.off("exit", this.#discard);
+    this.#discard();
   }
 
   #directoryOf(id: NodeId): string {

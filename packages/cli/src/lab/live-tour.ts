@@ -18,7 +18,7 @@ function thingsToTry(ids: readonly NodeId[], leader: NodeId): string[] {
   return [
     `1. Kill ${first} (x), then write (w): a majority still commits.`,
     `2. Kill ${second} too. Time out ${rivals.join(" and ")} at once (o ↓ o): a split vote.`,
-    `3. Kill all but one follower. Start ${first} (r): its old log gets no vote (o).`,
+    `3. Kill all but one follower. Start ${first} (r). Repeat o: its old log loses.`,
   ];
 }
 
