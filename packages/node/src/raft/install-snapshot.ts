@@ -64,7 +64,10 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
   const beforeFirst = { index: lastIncludedIndex, term: lastIncludedTerm };
   const point = { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex };
   // Its vote requests described the log that is now discarded.
-  if (state.role !== "follower") becomeFollower(state, null);
+  if (state.role !== "follower") {
+    state.observer?.changes("mayNotCampaign");
+    becomeFollower(state, null);
+  }
   state.outbox.dropAcknowledgements(1, state.persistence.handedSequence);
   state.log.startAfter(beforeFirst);
   state.persistence.logStartedAfter(lastIncludedIndex);

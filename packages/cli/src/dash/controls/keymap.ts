@@ -128,7 +128,7 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     changes("T", "tour", null, "take the tour (asks first)"),
     views("n", "continueStory", null, "continue a lab story"),
     views("?", "help", "help", "show or close this help"),
-    views("q ctrl+c", "quit", "quit", "quit; the nodes keep running"),
+    views("q ctrl+c", "quit", "quit", "quit; only a tour's nodes stop"),
   ],
   confirm: [views("y", "confirm", "yes"), views("n escape ctrl+c q enter", "cancel", "no")],
   write: [

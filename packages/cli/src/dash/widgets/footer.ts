@@ -60,20 +60,19 @@ function toggleWordOf({ action }: Binding, ui: UiState): string | null {
 /** `r` and `p` do the opposite for a node that is stopped or paused. */
 function wordOf({ action, footer }: Binding, { selected, ui, permissions }: Situation): string {
   const state = selected?.local?.state;
+  const usual = footer ?? "";
   switch (action) {
     case "startOrRestart":
       return state === "stopped" ? "start" : "restart";
     case "pauseOrResume":
       return state === "paused" ? "resume" : "pause";
     case "inspect":
-      return permissions.isGuided === true && ui.page === "nodes" ? "continue" : (footer ?? "");
+      return permissions.isGuided === true && ui.page === "nodes" ? "continue" : usual;
     case "freeze":
       if (permissions.isReplay === true) return ui.isPlaying ? "pause" : "play";
       return ui.frozen === null ? "freeze" : "live";
     default:
-      return action === "move" && ui.mode === "browse" && ui.page !== "nodes"
-        ? "scroll"
-        : (footer ?? "");
+      return action === "move" && ui.mode === "browse" && ui.page !== "nodes" ? "scroll" : usual;
   }
 }
 
