@@ -256,7 +256,10 @@ test("Install: a campaign ends, the votes were asked for with the log that goes"
     const message = installSnapshot({ term: 2, lastIncludedIndex: 5, configuration: JOINED });
     server.receive("n2", message);
     server[begin]();
+    const reasons: string[] = [];
+    server.core.observe({ refuses: () => undefined, changes: (why) => void reasons.push(why) });
     received(server, message);
+    assert.deepEqual(reasons, ["mayNotCampaign"]);
     assert.equal(server.core.view().role, "follower");
     const { currentTerm } = server.core.view();
     for (const from of ["n2", "n3"]) {

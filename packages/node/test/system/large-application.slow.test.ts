@@ -4,6 +4,7 @@ import { randomFillSync } from "node:crypto";
 import { once } from "node:events";
 import { join } from "node:path";
 import { test } from "node:test";
+// oxlint-disable-next-line no-restricted-imports -- It paces the load, and waits for nothing.
 import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
@@ -62,7 +63,6 @@ test(
     const term = Math.max(...(await reports()).map((one) => one.term));
 
     let sent = 0;
-    const beganMs = performance.now();
     const send = (): Promise<unknown> => client.apply(command((sent++ * 7919) % PAGES, 1), PATIENT);
     const sendUntil = async (isDone: (all: Report[]) => boolean): Promise<void> => {
       while (!isDone(await reports())) {
@@ -73,13 +73,9 @@ test(
     const isLevel = (all: Report[]): boolean => new Set(all.map(({ digest }) => digest)).size === 1;
     await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 1));
     await client.changeMembers({ kind: "add", id: "d", address: d, asLearner: true }, PATIENT);
-    const addedMs = performance.now();
     await sendUntil((all) => isLevel(all) || all.some(({ loads }) => loads > 1));
-    t.diagnostic(`the new member caught up in ${Math.round(performance.now() - addedMs)} ms`);
     await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 2));
-    t.diagnostic(
-      `${sent} commands in ${Math.round(performance.now() - beganMs)} ms, from term ${term}`,
-    );
+    t.diagnostic(`${sent} commands, from term ${term}`);
     await until("equal states", async () => isLevel(await reports()));
 
     const ends = (await reports()).map((one, at) => ({

@@ -72,8 +72,9 @@ export class ApplicationReader {
 export function joined(parts: readonly Uint8Array[]): Buffer {
   const sizeBytes = parts.reduce((sum, part) => sum + part.length, 0);
   const [first] = parts;
-  if (parts.length === 1 && first?.buffer.byteLength === sizeBytes)
+  if (parts.length === 1 && first?.buffer.byteLength === sizeBytes) {
     return Buffer.from(first.buffer);
+  }
   const whole = Buffer.alloc(sizeBytes);
   let at = 0;
   for (const part of parts) {

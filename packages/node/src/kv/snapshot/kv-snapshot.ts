@@ -306,8 +306,9 @@ export class KvSnapshot implements StateSnapshot {
   }
 
   #writeApplication(block: BlockBuilder, target: number): void {
-    if (this.#isLevel1 || (this.#application?.write(block, target) ?? true))
+    if (this.#isLevel1 || (this.#application?.write(block, target) ?? true)) {
       this.#stage = "trailer";
+    }
   }
 
   /** Finds the versions of a key that belong in the snapshot, newest first. */

@@ -162,7 +162,8 @@ export class BackupRequests {
       data: new Uint8Array(0),
       isLast: false,
     } as const;
-    void filling.then(() => clock.soon(() => done(empty)));
+    const reply = (): void => done(empty);
+    void filling.then(() => clock.soon(reply));
   }
 
   #read({ requestId, handle }: ReadBackupRequest, owner: RequestContext): ClientReply | Refusal {
