@@ -115,12 +115,15 @@ function isCausedByRequest({ code, outcome, reason }: RequestError): boolean {
 
 /** Maps a failed request to its exit reason. */
 export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason {
-  // A process that accepts connections but does not reply is running, though paused or stuck.
-  if (error.code === "unreachable") return hasSilentNode(error) ? "notApplied" : "unreachable";
-  if (error.code === "historyChanged" && error.outcome === "notApplied") return "failed";
   const { exit } = FAILURES[error.code];
   if (exit !== null) return exit;
-  return isWrite && error.outcome === "unknown" ? "outcomeUnknown" : "notApplied";
+  // Even if no node can be reached any more: one may have received the write before it went down.
+  if (isWrite && error.outcome === "unknown") return "outcomeUnknown";
+  // A process that accepts connections but does not reply is running, though paused or stuck.
+  if (error.code === "unreachable") return hasSilentNode(error) ? "notApplied" : "unreachable";
+  return error.code === "historyChanged" && error.outcome === "notApplied"
+    ? "failed"
+    : "notApplied";
 }
 
 function hasSilentNode(error: RequestError): boolean {

@@ -58,5 +58,8 @@ test("exit codes: 5 only where a write was certainly not applied, 6 where it may
   const attempts = [{ endpoint: "a:1", nodeId: null, error: silent, count: 1 }];
   const paused = new RequestError("unreachable", "notApplied", { message: "paused", attempts });
   assert.equal(exitReasonOf(paused, true), "notApplied", "a paused node is there");
+  assert.equal(exitReasonOf(failure("unreachable", "unknown"), true), "outcomeUnknown");
+  const sent = new RequestError("unreachable", "unknown", { message: "paused", attempts });
+  assert.equal(exitReasonOf(sent, true), "outcomeUnknown");
   assert.equal(exitReasonOf(failure("timeout", "notApplied"), false), "notApplied");
 });
