@@ -227,6 +227,24 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
       "the state of n3 differs from the majority's. If a new version of the application hashes differently, change its hashVersion. Otherwise: quorate member replace n3",
     ],
   ],
+  [
+    "a member with another hash version takes no side",
+    [
+      { ...A, applicationHash: "1:a" },
+      { ...A, applicationHash: "b" },
+      { ...A, ...ALARM, applicationHash: "a" },
+    ],
+    [undecided("n2 versus n3")],
+  ],
+  [
+    "alarms about a member that has since changed its hash version",
+    [
+      { ...A, ...ALARM, applicationHash: "a" },
+      { ...A, applicationHash: "1:b" },
+      { ...A, ...ALARM, applicationHash: "a" },
+    ],
+    [],
+  ],
   ["a store with room", [{}, { storeBytes: 79 }, {}], []],
   [
     "a nearly full store",

@@ -17,9 +17,26 @@ export function stateSplits(members: readonly NodeReport[]): Split[] {
   const byHash = [...comparable.values()]
     .map((nodes) => [...Map.groupBy(nodes, hashOf).values()])
     .filter((sides) => sides.length > 1);
-  const byAlarm = members.flatMap((leader) => alarmsAbout(leader, members));
+  const byAlarm = members.flatMap((leader) =>
+    alarmsAbout(
+      leader,
+      members.filter((node) => !skipsChecks(node, leader)),
+    ),
+  );
   const isIdle = comparable.size === 1;
   return byAlarm.length === 0 || (isIdle && byHash.length > 0) ? byHash : byAlarm;
+}
+
+/** With another `hashVersion`, a member's silence is not agreement, and its alarm is out of date. */
+function skipsChecks(node: NodeReport, leader: NodeReport): boolean {
+  const [own, leaders] = [hashVersionOf(node), hashVersionOf(leader)];
+  return own !== null && leaders !== null && own !== leaders;
+}
+
+/** Null if the node has not answered. */
+function hashVersionOf(node: NodeReport): string | null {
+  const status = statusOf(node);
+  return status === null ? null : (status.applicationHash?.replace(/[^:]*$/u, "") ?? "none");
 }
 
 function alarmsAbout(leader: NodeReport, members: readonly NodeReport[]): Split[] {
@@ -48,8 +65,7 @@ function comparisonKey(node: NodeReport): string | null {
   if (status === null || status.stateHash === "" || node.health === "refused") return null;
   // Release 0.1, which reports no quota, is excluded from comparisons.
   if ((status.storeMaxBytes ?? 0) === 0) return null;
-  const hashVersion = status.applicationHash?.replace(/[^:]*$/u, "") ?? "none";
-  return `${status.softwareVersion} ${status.lastApplied} ${hashVersion}`;
+  return `${status.softwareVersion} ${status.lastApplied} ${hashVersionOf(node)}`;
 }
 
 function isSame(one: NodeReport, other: NodeReport): boolean {
