@@ -92,6 +92,7 @@ test("up --app: a bad module is refused before a node is stopped or data is touc
   writeFileSync(path, 'setInterval(() => {}, 1000); throw new Error("oops");');
   assert.match(await refused("up", "--fresh", "-y"), /failed to load: oops/u);
   assert.match(await refused("restart", "n1"), /failed to load: oops/u);
+  assert.match(await refused("member", "replace", "n1"), /failed to load: oops/u);
   await transfer();
   await quorate.succeed("kill", "n1");
   assert.match((await quorate.fail(1, "start")).stderr, /code 2[^]*failed to load: oops/u);

@@ -18,6 +18,7 @@ import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew, writeCaFile } from "../../local-cluster/folders/local-key.ts";
 import { foundedCount } from "../../local-cluster/folders/node-data.ts";
+import { failuresIn, readLogTail } from "../../local-cluster/folders/node-log.ts";
 import { findAside } from "../../local-cluster/set-aside.ts";
 import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
 import { withHome } from "../../input/input-file.ts";
@@ -217,6 +218,14 @@ function notSettled(cluster: LocalCluster, report: ClusterReport, waitedMs: numb
     return new CommandError("checkFailed", `${ids.join(", ")} did not catch up in time`, {
       why: [`${report.leader.id} leads: ${describeMargin(report)}`, waited],
       try: ["quorate status", ...ids.map((id) => `quorate logs ${id}`)],
+    });
+  }
+  const exited = cluster.nodes().filter(({ state }) => state === "down");
+  if (exited.length > 0) {
+    const names = exited.map(({ id }) => id).join(", ");
+    return new CommandError("checkFailed", `no leader: ${names} exited after starting`, {
+      why: [...new Set(exited.flatMap(({ logPath }) => failuresIn(readLogTail(logPath, 20))))],
+      try: ["quorate logs"],
     });
   }
   return new CommandError(
