@@ -38,7 +38,7 @@ test("protocol pages: the bytes of the example decode to its messages and are ou
 test("protocol pages: give each message type its code", () => {
   for (const [type, { code }] of Object.entries(CODECS)) {
     const hex = `0x${code.toString(16).padStart(2, "0")}`;
-    const described = new RegExp(`\`${type}\` +(?:\\(${hex}|\\| ${hex} )`, "u");
+    const described = new RegExp(`\`${type}\` +(?:\\(${hex}|\\| ${hex}[ ,])`, "u");
     assert.match(DOCUMENT, described);
   }
 });

@@ -16,6 +16,8 @@ import type {
 import { commandOffset } from "../../../packages/node/src/kv/commands/principal-codec.ts";
 import { KvStateMachine } from "../../../packages/node/src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../../packages/node/src/kv/encoding/snapshot-error.ts";
+import { ApplicationReader } from "../../../packages/node/src/kv/snapshot/application-records.ts";
+import { KvRestorer } from "../../../packages/node/src/kv/snapshot/kv-restorer.ts";
 import { MIB } from "../cost.ts";
 import { joined, replaced } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
@@ -259,6 +261,7 @@ export function snapshotsTarget(): Target {
         return `refused ${whole.error.replaceAll(/\d+/gu, "#")}`;
       }
       hold(whole.machine.stateHash() === pieces.machine.stateHash(), () => "pieces change it");
+      hold(isDeepStrictEqual(whole.chunks, pieces.chunks), () => "pieces change the chunks");
       const again = restored(snapshotOf(whole.machine, 70), () => 33);
       hold(
         again.error === null && again.machine.stateHash() === whole.machine.stateHash(),
@@ -273,18 +276,27 @@ export function snapshotsTarget(): Target {
 function restored(
   input: Uint8Array,
   size: () => number,
-): { readonly machine: KvStateMachine; readonly error: string | null } {
+): {
+  readonly machine: KvStateMachine;
+  readonly error: string | null;
+  readonly chunks?: Uint8Array[];
+} {
   const machine = newStore();
-  const restorer = machine.restore();
+  const restorer = machine.restore("storeOnly");
+  // A node reads the application's chunks like this, in a second pass.
+  const reader = new ApplicationReader();
+  const second = new KvRestorer(null, { reader });
   try {
     for (let at = 0; at < input.length;) {
       const piece = input.slice(at, at + Math.max(1, size()));
       restorer.write(piece);
+      second.write(piece);
       piece.fill(0xee);
       at += piece.length;
     }
     restorer.finish();
-    return { machine, error: null };
+    second.finish();
+    return { machine, error: null, chunks: reader.chunks };
   } catch (error) {
     if (!(error instanceof KvSnapshotError)) throw error;
     return { machine, error: `${error.code}: ${error.message}` };

@@ -6,7 +6,7 @@ import { readBackupFile } from "@quorate/wire/backup";
 import { BackupError } from "@quorate/client/lib";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { bytes } from "../kv/store-under-test.ts";
+import { bytes, loadInto } from "../kv/store-under-test.ts";
 import { Counter, EmbeddedMembers, PATIENT, send } from "./embedded-members.ts";
 
 class FailingCounter extends Counter {
@@ -40,10 +40,10 @@ test("saveBackup under writes has every earlier write, the leases and the applic
 
   const saved = await client.saveBackup(loaded.path, PATIENT);
   const store = new KvStateMachine(loaded.counter);
-  const restorer = store.restore();
-  const onContent = (chunk: Uint8Array): void => restorer.write(chunk);
+  const content: Uint8Array[] = [];
+  const onContent = (chunk: Uint8Array): void => void content.push(Buffer.from(chunk));
   assert.deepEqual(await readBackupFile(loaded.path, { onContent }), saved);
-  restorer.finish();
+  await loadInto(store, Buffer.concat(content));
   const { stateHash, keys, leases, hasApplication, node, timeMs } = saved.header;
   assert.deepEqual([stateHash, keys, leases, hasApplication], [store.stateHash(), 10, 1, true]);
   assert.deepEqual(store.get(bytes("z"))?.value, bytes(`during ${chunks.length}`));

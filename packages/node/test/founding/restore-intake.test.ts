@@ -41,7 +41,8 @@ test("restore: the node itself refuses too many keys, and a revision that would 
 test("restore: a stop before or during the write of the first state leaves no file", async (t) => {
   for (const hasBegun of [false, true]) {
     const { directory, stage, intake } = upload(t);
-    if (hasBegun) await Promise.resolve();
+    // The write begins after a few promises, and cannot end before the event loop turns.
+    if (hasBegun) for (let turn = 0; turn < 10; turn++) await Promise.resolve();
     await intake.stop();
     assert.equal(stage.state, null);
     assert.deepEqual(readdirSync(directory, { recursive: true }), hasBegun ? ["restoring"] : []);
