@@ -75,6 +75,7 @@ export class DriverSnapshots {
         resendTicks: options.resendTicks,
         send: options.send,
         isDelivering: options.isDelivering,
+        wouldCompact: (index) => core.wouldCompact(index),
         onSending: (to, name, totalBytes) => observer.onSnapshotSending?.(to, name, totalBytes),
       },
       stored,
@@ -87,7 +88,7 @@ export class DriverSnapshots {
       random: options.random,
       logBytes: options.logBytes,
       snapshotBytes: () => this.#storedBytes,
-      awaitedBytes: (dueIndex) => this.#sender.awaitedBytes(dueIndex),
+      awaitedBytes: () => this.#sender.awaitedBytes,
       onTaken: (name, work) => this.#taken(name, work),
       onRejected: (name, reason) => this.#reject(null, name, reason),
     });

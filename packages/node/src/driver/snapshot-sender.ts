@@ -17,6 +17,8 @@ export interface SnapshotSenderOptions {
   readonly resendTicks: number;
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
   readonly isDelivering: (to: NodeId) => boolean;
+  /** Whether a snapshot taken now would discard the entry at `index`. */
+  readonly wouldCompact: (index: LogIndex) => boolean;
   readonly onSending: (to: NodeId, name: SnapshotName, totalBytes: number) => void;
 }
 
@@ -61,10 +63,10 @@ export class SnapshotSender {
 
   /**
    * Size of the largest snapshot that this leader is sending, or has sent to a follower that still
-   * lacks the log up to `dueIndex`. Null if there is none. A silent follower counts only if it has the
-   * whole snapshot, because loading that may block its event loop.
+   * lacks entries that a compaction would discard. Null if there is none. A silent follower counts
+   * only if it has the whole snapshot, because loading that may block its event loop.
    */
-  awaitedBytes(dueIndex: LogIndex): number | null {
+  get awaitedBytes(): number | null {
     const view = this.#view;
     if (view === null) return null;
     const sizes = [...this.#transfers.values()]
@@ -83,7 +85,7 @@ export class SnapshotSender {
       // Entries in flight do not count: they may be lost with their connection.
       const isAwaited = hasExited
         ? peer.matchIndex < throughIndex && peer.silentTicks < this.#timeoutTicks
-        : peer.matchIndex < Math.max(throughIndex, dueIndex);
+        : peer.matchIndex < throughIndex || this.#options.wouldCompact(peer.matchIndex + 1);
       if (isAwaited && logContinuesFrom(peer.matchIndex, view)) sizes.push(bytes);
     }
     return sizes.length === 0 ? null : Math.max(...sizes);

@@ -84,12 +84,12 @@ export interface SnapshotTakerOptions {
   /** Size of the latest snapshot; 0 if there is none. */
   readonly snapshotBytes: () => number;
   /**
-   * Size of the largest snapshot that is being sent, or whose follower still lacks the log up to
-   * `dueIndex`; null if there is none. Such a follower never catches up if the log is compacted
+   * Size of the largest snapshot that is being sent, or whose follower is still catching up on the
+   * log after it; null if there is none. Such a follower never catches up if the log is compacted
    * faster than the snapshot is sent, so the log may grow to that size. It does so only if writes
    * outpace the transfer, or if the follower has to wait for other transfers.
    */
-  readonly awaitedBytes: (dueIndex: LogIndex) => number | null;
+  readonly awaitedBytes: () => number | null;
   /** The file is durable and has passed its check. Returns whether the snapshot is still needed. */
   readonly onTaken: (name: SnapshotName, work: SnapshotWork) => boolean;
   /** The file failed its check and is deleted. The next attempt follows after as much log again. */
@@ -123,8 +123,6 @@ export class SnapshotTaker {
    * waits.
    */
   #waitedFromBytes: number | null = null;
-  /** The last applied index when the next snapshot became due, or null. */
-  #dueIndex: LogIndex | null = null;
   #spread = 1;
   #lastApplied: EntryId | null = null;
   #taking: Taking | null = null;
@@ -174,8 +172,7 @@ export class SnapshotTaker {
     if (this.#appliedBytes < limitBytes || this.#taking !== null || this.#lastApplied === null) {
       return;
     }
-    this.#dueIndex ??= this.#lastApplied.index;
-    const awaitedBytes = this.#options.awaitedBytes(this.#dueIndex);
+    const awaitedBytes = this.#options.awaitedBytes();
     const allowedBytes =
       awaitedBytes === null ? limitBytes : Math.max(OVERDUE * limitBytes, awaitedBytes);
     if (this.#appliedBytes - this.#uncountedBytes(limitBytes) < allowedBytes) return;
@@ -195,7 +192,6 @@ export class SnapshotTaker {
     this.stop();
     this.#appliedBytes = 0;
     this.#waitedFromBytes = null;
-    this.#dueIndex = null;
     this.#lastApplied = null;
   }
 
@@ -242,7 +238,6 @@ export class SnapshotTaker {
     };
     this.#appliedBytes = 0;
     this.#waitedFromBytes = null;
-    this.#dueIndex = null;
     const taking: Taking = {
       snapshot: stateMachine.snapshot(),
       writer: store.create(index, term, onDiscarded),

@@ -1,6 +1,7 @@
 import { types } from "node:util";
 import type { AnyApplication } from "../kv/application.ts";
 import { loadCopy, saveCopy } from "../kv/application-copy.ts";
+import { loadsChunks } from "../kv/hosted-application.ts";
 import { systemClock } from "../server/system-clock.ts";
 
 const INSTEAD: Readonly<Record<string, string>> = {
@@ -53,7 +54,7 @@ export async function resetApplication(application: AnyApplication): Promise<voi
 /** @throws TypeError */
 export function validate(application: AnyApplication): void {
   const methods = Object(application) as Record<string, unknown>;
-  const load = "load" in methods || !("loadChunks" in methods) ? "load" : "loadChunks";
+  const load = loadsChunks(methods) ? "loadChunks" : "load";
   const optional = methods["hash"] === undefined ? [] : (["hash"] as const);
   for (const name of ["apply", "save", load, ...optional]) {
     const method = methods[name];

@@ -7,7 +7,7 @@ import { ApplicationSave, type ChunkIterator } from "./application-save.ts";
 import { joined } from "./snapshot/application-records.ts";
 import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
-import type { AnyApplication, CommandContext } from "./application.ts";
+import type { AnyApplication, CommandContext, StreamingApplication } from "./application.ts";
 
 /**
  * The store's only access to an application. It shares no memory with the application, validates
@@ -125,7 +125,7 @@ export class HostedApplication {
 
   async #consume(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const application = this.#application;
-    if ("load" in application) {
+    if (!loadsChunks(application)) {
       const parts: Uint8Array[] = [];
       for await (const chunk of chunks) parts.push(chunk);
       const state = joined(parts.splice(0));
@@ -169,10 +169,19 @@ export class HostedApplication {
   }
 
   #fail(method: ApplicationErrorCode, what: string, options?: ErrorOptions): ApplicationError {
-    const name = method === "load" && !("load" in this.#application) ? "loadChunks" : method;
+    const name = method === "load" && loadsChunks(this.#application) ? "loadChunks" : method;
     this.#failure ??= new ApplicationError(method, `the application's ${name}() ${what}`, options);
     return this.#failure;
   }
+}
+
+/**
+ * With both methods, `save` decides: a streaming subclass inherits a `load`, and a plain application
+ * may have a `loadChunks` for its own purposes.
+ */
+export function loadsChunks(application: object): application is StreamingApplication {
+  const { save, load, loadChunks } = application as Record<string, unknown>;
+  return loadChunks !== undefined && (load === undefined || types.isGeneratorFunction(save));
 }
 
 /** 16 hexadecimal digits, the length of the store's own hash. */

@@ -3,6 +3,7 @@ import { assert } from "./assert.ts";
 import { requireAgreement } from "./contradiction.ts";
 import { advanceCommitIndex } from "./leader.ts";
 import type { SnapshotPoint } from "./output.ts";
+import { entrySizeBytes } from "./raft-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
 
@@ -117,6 +118,14 @@ export function compactLog(
   state.configurations.startAt({ index: configurationIndex, configuration }, index);
   state.snapshot = point;
   return point;
+}
+
+/** Whether the entry at `index` is applied, and too old to be a trailing entry. Takes constant time. */
+export function wouldCompact({ log, lastApplied, config }: RaftState, index: LogIndex): boolean {
+  const entry = log.entryAt(index);
+  if (entry === null || index > lastApplied) return false;
+  const bytes = entrySizeBytes(entry) + log.bytesAfter(index, lastApplied);
+  return lastApplied - index >= config.trailingEntries || bytes > TRAILING_MAX_BYTES;
 }
 
 /** Leader side: a follower reports its progress with a snapshot. */

@@ -24,7 +24,7 @@ import {
   tickElection,
   withdraw,
 } from "./election.ts";
-import { acknowledgeChunk, compactLog, installSnapshot } from "./install-snapshot.ts";
+import { acknowledgeChunk, compactLog, installSnapshot, wouldCompact } from "./install-snapshot.ts";
 import { advanceCommitIndex, excuseFollower, loseFollower, tickLeader } from "./leader.ts";
 import type { TransferResult } from "./leadership-transfer.ts";
 import { startTransfer } from "./leadership-transfer.ts";
@@ -225,6 +225,11 @@ export class RaftCore implements LiveView {
    */
   snapshotTaken(index: LogIndex, keepsTrailing = true): SnapshotPoint | null {
     return compactLog(this.#state, index, keepsTrailing);
+  }
+
+  /** Whether a snapshot of the applied state would discard the entry at `index`. */
+  wouldCompact(index: LogIndex): boolean {
+    return wouldCompact(this.#state, index);
   }
 
   /** The bytes before `nextOffset` of `chunk`'s snapshot are stored. */

@@ -16,7 +16,7 @@ import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { noteDropped } from "../kv/memory/dropped-memory.ts";
-import { FullDiskHandOver } from "../maintenance/full-disk-hand-over.ts";
+import { UnfitLeaderHandOver } from "../maintenance/unfit-leader-hand-over.ts";
 import { Housekeeper } from "../maintenance/housekeeper.ts";
 import { SecureSetting } from "../maintenance/secure-setting.ts";
 import { AddressKeeper } from "../membership/address-keeper.ts";
@@ -113,7 +113,7 @@ export class NodeAssembly implements MemberParts {
   readonly #clients: NativeClients;
   readonly #replyScheduler: ReplyScheduler;
   readonly #leadershipWaits: LeadershipWaits;
-  readonly #fullDisk: FullDiskHandOver;
+  readonly #unfitLeader: UnfitLeaderHandOver;
   readonly #options: NodeAssemblyOptions;
   readonly #startedMs: number;
   #listener: Listener | null = null;
@@ -186,7 +186,7 @@ export class NodeAssembly implements MemberParts {
     this.router = new RequestRouter(this);
     this.service = new NodeService(this);
     this.housekeeper = new Housekeeper(this);
-    this.#fullDisk = new FullDiskHandOver(this);
+    this.#unfitLeader = new UnfitLeaderHandOver(this);
   }
 
   /** Null until the node is listening. */
@@ -278,7 +278,7 @@ export class NodeAssembly implements MemberParts {
   async stop(): Promise<void> {
     this.faults?.beginStop();
     this.housekeeper.stop();
-    this.#fullDisk.stop();
+    this.#unfitLeader.stop();
     this.disk.space.stop();
     this.watches.beginStop();
     // On a full disk, do not wait for pending writes: they were never acknowledged, and may never
@@ -408,7 +408,7 @@ export class NodeAssembly implements MemberParts {
         this.membership.observe(view);
         this.#leadershipWaits.observe(view.role === "leader");
         this.access.observe(configuration);
-        this.#fullDisk.check();
+        this.#unfitLeader.check();
         this.router.stepped(view.commitIndex);
       },
       onMessageReceived: (from, message) => {

@@ -58,7 +58,8 @@ test("RaftDriver: a follower that is elected with a full log applies it, so that
 
 /** A follower that has installed a snapshot, acknowledged all entries, and then fell silent. */
 function withSilentFollower(): { cluster: SnapshotCluster; leader: string; busy: string } {
-  const options = { snapshotLogBytes: 100_000, stateMaxBytes: 1000 };
+  const raft = { appendEntriesMaxBytes: 10_000, inFlightMaxMessages: 2 };
+  const options = { raft, snapshotLogBytes: 100_000, stateMaxBytes: 1000 };
   const cluster = new SnapshotCluster(["n1", "n2", "n3"], options);
   for (const id of ["n1", "n2"]) cluster.start(id);
   cluster.write(10, 10_000);
@@ -89,3 +90,13 @@ for (const [title, writes, hasExited, isKept] of [
     cluster.runUntil("compaction", () => cluster.told.join().includes(`${leader}: taken`));
   });
 }
+
+test("RaftDriver: a leader keeps its log until a slow follower has worked off its backlog", () => {
+  const { cluster, leader, busy } = withSilentFollower();
+  for (let left = 35; left > 0; left--) cluster.write(1, 10_000);
+  cluster.turnUs = (id) => (id === busy ? 10_000 : 0);
+  cluster.isolated.clear();
+  cluster.runUntilEqual(busy);
+  assert.doesNotMatch(cluster.told.join(), /installed/u);
+  cluster.runUntil("compaction", () => cluster.told.join().includes(`${leader}: taken`));
+});

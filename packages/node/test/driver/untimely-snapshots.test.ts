@@ -59,6 +59,7 @@ test("snapshots: a newer file is not sent under the index of the one that it rep
       resendTicks: 10,
       send: (_to, { lastIncludedIndex }) => sent.push(lastIncludedIndex),
       isDelivering: () => false,
+      wouldCompact: () => false,
       onSending: () => undefined,
     },
     { ...snapshot, lastIncludedIndex: 1 },

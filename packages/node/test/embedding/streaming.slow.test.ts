@@ -31,6 +31,11 @@ for (const end of ["finishes", "is stopped"]) {
     late.pause = () => gate.promise;
     let c = await start("c", late);
     await until("the load", () => late.isLoading);
+    if (end === "finishes") {
+      // As the leader it could not apply the commands below, so it must yield.
+      await eventually("c to lead", () => a.client.moveLeader("c", PATIENT).catch(() => null));
+      await send(a, 1, 1);
+    }
     const seen = c.caughtUp().then(
       () => late.isLoading,
       () => "refused",

@@ -158,3 +158,21 @@ test("streaming: borrowers take turns, and each finds the initial state", async 
   );
   assert.deepEqual(application.lines, ["initial"]);
 });
+
+test("streaming: with both load methods, or behind a proxy, the one that matches save is called", async () => {
+  const stream = await snapshotOf("one", "two");
+  const subclass = Object.assign(new Lines(), { load: () => assert.fail("load") });
+  await loadInto(new KvStateMachine(subclass), stream);
+  assert.deepEqual(subclass.lines, ["one", "two"]);
+  const sizes: number[] = [];
+  const plain = {
+    apply: () => bytes(""),
+    save: () => bytes(""),
+    load: (state: Uint8Array) => void sizes.push(state.length),
+    loadChunks: () => assert.fail("loadChunks"),
+  };
+  for (const application of [plain, new Proxy(plain, { has: () => false })]) {
+    await loadInto(new KvStateMachine(application), stream);
+  }
+  assert.deepEqual(sizes, [6, 6]);
+});

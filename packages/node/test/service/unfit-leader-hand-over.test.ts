@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StorageState } from "@quorate/wire";
-import { FullDiskHandOver } from "../../src/maintenance/full-disk-hand-over.ts";
+import { UnfitLeaderHandOver } from "../../src/maintenance/unfit-leader-hand-over.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { testNode } from "../server/test-node.ts";
 import { peerOf, viewOf } from "../sim/checkers/view-of.ts";
@@ -27,12 +27,12 @@ function leaderOf(states: Record<string, StorageState>, transferMs = 300) {
     const status = { ...node.status(), storageState: states[id] ?? "ok" };
     done({ type: "StatusReply", requestId: 0, status });
   };
-  const handOver = new FullDiskHandOver(node);
+  const handOver = new UnfitLeaderHandOver(node);
   handOver.check();
   return { clock, targets, handOver };
 }
 
-test("FullDiskHandOver: the voters that can write are tried in turn, until the node stops", () => {
+test("UnfitLeaderHandOver: the voters that can write are tried in turn, until the node stops", () => {
   const { clock, targets, handOver } = leaderOf({ n1: "full" });
   clock.pass(3500);
   handOver.stop();
@@ -41,7 +41,7 @@ test("FullDiskHandOver: the voters that can write are tried in turn, until the n
   assert.deepEqual(targets, ["n2", "n3", "n2"]);
 });
 
-test("FullDiskHandOver: every voter gets its turn, however long a transfer takes to fail", () => {
+test("UnfitLeaderHandOver: every voter gets its turn, however long a transfer takes to fail", () => {
   for (let transferMs = 100; transferMs < 6000; transferMs += 200) {
     const { clock, targets } = leaderOf({ n1: "full" }, transferMs);
     clock.pass(30_000);
@@ -49,7 +49,7 @@ test("FullDiskHandOver: every voter gets its turn, however long a transfer takes
   }
 });
 
-test("FullDiskHandOver: the leader stays while no voter can write", () => {
+test("UnfitLeaderHandOver: the leader stays while no voter can write", () => {
   const states: Record<string, StorageState> = { n1: "full", n2: "stalled", n3: "full" };
   const { clock, targets } = leaderOf(states);
   clock.pass(60_500);
@@ -59,7 +59,7 @@ test("FullDiskHandOver: the leader stays while no voter can write", () => {
   assert.deepEqual(targets, ["n3"]);
 });
 
-test("FullDiskHandOver: a brief shortage causes no transfer", () => {
+test("UnfitLeaderHandOver: a brief shortage causes no transfer", () => {
   const states: Record<string, StorageState> = { n1: "full" };
   const { clock, targets } = leaderOf(states);
   clock.pass(600);

@@ -11,13 +11,14 @@ interface Parts extends MemberParts {
 }
 
 /**
- * Transfers leadership away from a full disk, to a voter that can write.
+ * Transfers leadership to a voter that can write, away from a full disk or from an application that is
+ * loading a snapshot. Such a member has the whole log and can be elected, but serves nothing.
  *
- * The core does that only if a write of the log hangs. But a checkpoint or a snapshot can be the first
+ * The core yields only if a write of the log hangs. But a checkpoint or a snapshot can be the first
  * to find the disk full. The leader then refuses writes, so none ever hangs. If every voter is full,
  * the leader stays: it still serves reads, and an election might not fit on the disks.
  */
-export class FullDiskHandOver {
+export class UnfitLeaderHandOver {
   readonly #node: Parts;
   readonly #context: RequestContext;
   #timer: Timer | null = null;
@@ -55,8 +56,9 @@ export class FullDiskHandOver {
   }
 
   #isNeeded(): boolean {
-    const { driver, disk } = this.#node;
-    return !this.#isStopped && driver.live.role === "leader" && disk.state() === "full";
+    const { driver, disk, store } = this.#node;
+    if (this.#isStopped || driver.live.role !== "leader") return false;
+    return disk.state() === "full" || store.isLoading;
   }
 
   /** The voters take turns, so one that cannot win an election does not block the others. */
