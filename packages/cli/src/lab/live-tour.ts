@@ -112,9 +112,16 @@ export class LiveTour {
     // This client must give up, or it would retry at the next leader.
     const giveUp = new AbortController();
     const lost = outcomeOf(cluster.client(old, false).put("x", "3", { signal: giveUp.signal }));
-    await cluster.until(`${old} has x=3`, () => holds(cluster.node(old), "x=3"));
+    const hasIt = (): boolean => holds(cluster.node(old), "x=3");
+    await cluster.until(`${old} has x=3`, () => hasIt() || cluster.node(old).role !== "leader");
     giveUp.abort();
     await lost;
+    if (!hasIt()) {
+      // It stepped down first, on a busy machine or during a Ctrl-Z.
+      await cluster.cutOff();
+      await this.#splitBrain();
+      return;
+    }
     const leader = await this.#leaderOf(majority);
     await this.#pause();
     await this.#write(leader, "4");

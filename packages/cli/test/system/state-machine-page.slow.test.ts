@@ -55,6 +55,11 @@ test(`${PAGE}: its test crashes the ledger`, async (t) => {
   assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
 });
 
+/** `move-leader` refuses a node that leads already. */
+async function stepsToLead(quorate: LocalQuorate, id: string): Promise<string[]> {
+  return (await quorate.status()).leader === id ? [] : [`move-leader ${id}`];
+}
+
 test("up --app: the cluster keeps its module through faults, restarts, a recovery and a restore", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 4);
   await quorate.up("--app", LEDGER);
@@ -70,7 +75,8 @@ test("up --app: the cluster keeps its module through faults, restarts, a recover
   await play("down", "up");
   await quorate.succeed("down");
   rmSync(join(quorate.stateHome, "quorate/demo/cluster.json"));
-  await play("up", "move-leader n1");
+  await play("up");
+  await play(...(await stepsToLead(quorate, "n1")));
   await quorate.succeed("kill", "n2", "n3");
   const plan = /(?<=--apply )\w+/u.exec(await quorate.succeed("recover"))?.[0];
   await play(`recover --apply ${plan} --lost n2,n3`);
