@@ -41,7 +41,7 @@ test(`${PAGE}: its commands print what it shows`, async (t) => {
   const shell = new ManualShell(t, quorate);
   symlinkSync(join(REPOSITORY, "docs"), join(shell.folder, "docs"));
   for (const { command, printed } of shellExamplesOf(PAGE)) {
-    const { code, stdout, stderr } = await shell.run(command.replace("|| break", "|| exit"));
+    const { code, stdout, stderr } = await shell.run(command);
     assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
     if (command.includes("quorate apply")) assert.equal(stdout, printed, command);
   }

@@ -221,4 +221,5 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "NodeInspector.trace": oneNode((c, o, s) => c.inspect(s.endpoint, o).trace()),
   "NodeInspector.measure": oneNode((c, o, s) => c.inspect(s.endpoint, o).measure(1)),
   "NodeInspector.aim": oneNode((c, o, s) => c.inspect(s.endpoint, o).aim(null, 0)),
+  "NodeInspector.expireTimer": oneNode((c, o, s) => c.inspect(s.endpoint, o).expireTimer()),
 };

@@ -37,8 +37,8 @@ function seenIn(store: KvStateMachine): unknown {
   const part = store.readRange(read(EVERYTHING));
   const kvs = "kvs" in part ? part.kvs : [];
   const backup = new KvStateMachine(new LastCommand());
-  restoreInto(backup, readAll(store.view("current"), 65_536), 65_536);
-  restoreInto(backup, readAll(store.view(), 65_536), 65_536);
+  restoreInto(backup, readAll(store.view("current"), 65_536), 65_536, "storeOnly");
+  restoreInto(backup, readAll(store.view(), 65_536), 65_536, "storeOnly");
   return comparable({
     numbers: [revision, keyCount, payloadBytes, store.supersededBytes, changes.end],
     nextChange: changes.placeOf(revision + 2),
@@ -199,7 +199,7 @@ test("split transactions: a snapshot between parts lacks the transaction, and in
   const entry = twins.entryOf({ kind: "txn", transaction });
   for (let count = 0; count < 20; count++) assert.ok(parts.prepare(entry, 1));
   assert.ok(!parts.isMidEntry);
-  restoreInto(parts, readAll(parts.snapshot()), 65_536);
+  restoreInto(parts, readAll(parts.snapshot()), 65_536, "storeOnly");
   assert.equal(twins.play(entry).revision, 2);
 });
 
@@ -237,8 +237,8 @@ for (const [name, command] of Object.entries(REMOVALS)) {
     const snapshot = readAll(whole.view());
     const { work } = parts;
     while (parts.work < work + 20_000) assert.ok(parts.prepare(entry, 1000));
-    restoreInto(parts, snapshot, 65_536);
-    restoreInto(whole, snapshot, 65_536);
+    restoreInto(parts, snapshot, 65_536, "storeOnly");
+    restoreInto(whole, snapshot, 65_536, "storeOnly");
     twins.partWork = 4000;
     twins.isObserved = true;
     twins.play(entry);

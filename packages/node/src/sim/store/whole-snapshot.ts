@@ -11,8 +11,13 @@ export function readAll(snapshot: StateSnapshot, chunkBytes = 100): Buffer {
 }
 
 /** Restores `stream`, cut into chunks of `chunkBytes`, into `machine`. */
-export function restoreInto(machine: KvStateMachine, stream: Uint8Array, chunkBytes = 7): void {
-  const restorer = machine.restore();
+export function restoreInto(
+  machine: KvStateMachine,
+  stream: Uint8Array,
+  chunkBytes = 7,
+  scope?: "storeOnly",
+): void {
+  const restorer = machine.restore(scope);
   for (let at = 0; at < stream.length; at += chunkBytes) {
     // Overwrite the copy afterwards, to expose a restorer that keeps a view of it.
     const chunk = Uint8Array.from(stream.subarray(at, at + chunkBytes));

@@ -3,6 +3,8 @@ import type { ClientReply, KeyRange } from "@quorate/wire";
 import type { StoreRequest } from "../../../../sim/src/requests/request-generator.ts";
 import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import { hasFeature } from "../../../src/kv/primitives/features.ts";
+import { ApplicationReader } from "../../../src/kv/snapshot/application-records.ts";
+import { queueOf } from "../../../src/kv/snapshot/saved-chunks.ts";
 import { KvRestorer } from "../../../src/kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../../../src/kv/snapshot/kv-snapshot.ts";
 import { beginLineage } from "../../../src/kv/snapshot/restored-state.ts";
@@ -65,10 +67,17 @@ export class Replica {
   async restored(revision: number): Promise<Replica> {
     const [first = new Uint8Array(0), ofWhole] = (["current", "whole"] as const).map((content) => {
       let bytes: Uint8Array | undefined;
-      const restorer = new KvRestorer((state) => {
-        beginLineage(state, revision, this.place.lastApplied);
-        bytes = readAll(new KvSnapshot(state, null, () => undefined), CHUNK_BYTES);
-      });
+      const reader = new ApplicationReader();
+      const restorer = new KvRestorer(
+        (state) => {
+          beginLineage(state, revision, this.place.lastApplied);
+          bytes = readAll(
+            new KvSnapshot(state, queueOf(reader.chunks), () => undefined),
+            CHUNK_BYTES,
+          );
+        },
+        { reader },
+      );
       restorer.write(readAll(this.store.view(content), CHUNK_BYTES));
       assert.equal(restorer.finish().stateHash, this.store.viewHash(content));
       return bytes;
