@@ -21,7 +21,9 @@ const PLACES = new Map([
 
 registerHooks({
   resolve: (specifier, context, next) => {
-    const url = PLACES.get(specifier);
+    // A released node keeps its own threads, which do not know today's formats.
+    const isReleased = context.parentURL?.includes("/.quorate/released/") === true;
+    const url = isReleased ? undefined : PLACES.get(specifier);
     return url === undefined ? next(specifier, context) : { url, shortCircuit: true };
   },
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { QuorateClient } from "@quorate/client/lib";
-import { eventually, until } from "@quorate/testkit/eventually";
+import { until } from "@quorate/testkit/eventually";
 import { releasedLibrary, testWith } from "@quorate/testkit/released-programs";
 import * as today from "../../src/embedding/index.ts";
 import {
@@ -70,8 +70,6 @@ testWith(
     await roll(released);
     await roll(today);
     await client.finishUpgrade();
-    // A follower may get the format in a snapshot instead, which 0.3.0 refuses in other words.
-    const upgrader = await eventually("a leader", () => nodes.get("a")?.status().leaderId);
     await until("format 10", () =>
       [...nodes.values()].every((node) => node.status().format === 10),
     );
@@ -79,6 +77,6 @@ testWith(
     const next = count + 1;
     assert.equal(await loseReply(client, today), next);
     assert.equal(await loseReply(oldClient, today), "unknown");
-    await assert.rejects(run(upgrader, released), /has format 10.*reads up to 9/u);
+    await assert.rejects(run("a", released), /has format 10.*reads up to 9/u);
   },
 );
