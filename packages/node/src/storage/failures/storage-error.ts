@@ -19,7 +19,7 @@ export const STORAGE_ERROR_CODES = [
   "io",
 ] as const;
 
-/** See docs/guides/troubleshooting.md for the cause and remedy of each. */
+/** Why a data directory is unusable. The error itself states the remedy. */
 export type StorageErrorCode = (typeof STORAGE_ERROR_CODES)[number];
 
 /** The parts of a {@link StorageError}'s message: "subject verb. remedy". */
