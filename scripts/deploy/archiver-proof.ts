@@ -58,7 +58,7 @@ async function underSystemd(folder: string): Promise<void> {
     await terminal.type(`${host} test ! -e /etc/quorate/cluster.key`);
     report("ok", "systemd runs the archiver without the cluster key, and restarts it after a kill");
 
-    const [empty = ""] = guideBlocks(["backup.md"]).get("On the cluster's hosts")?.slice(1) ?? [];
+    const [empty = ""] = guideBlocks(["restore.md"]).get("On the cluster's hosts")?.slice(1) ?? [];
     const [restore = ""] = blocks.get("Restore its archive") ?? [];
     await terminal.type(empty.replaceAll("{1..3}", "1") + restore.replace("10.0.0.4", "10.0.0.2"));
     const restored = await terminal.type("quorate get first; quorate get second");

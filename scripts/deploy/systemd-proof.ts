@@ -194,7 +194,7 @@ async function backUpOnMinimalHost(terminal: Terminal): Promise<void> {
 }
 
 async function restore(terminal: Terminal): Promise<void> {
-  const steps = guideBlocks(["backup.md"]).get("On the cluster's hosts") ?? [];
+  const steps = guideBlocks(["restore.md"]).get("On the cluster's hosts") ?? [];
   await terminal.type("ssh root@10.0.0.1 'cat /var/lib/quorate-backup/*.snap' >backup.snap");
   for (let round = 1; round <= 2; round += 1) {
     await terminal.type(`quorate put shop/motto lost

@@ -22,7 +22,7 @@ const PLAYED_ELSEWHERE = [
   "docs/guides/members.md", // npm run prove -- deploy; the appendix in manual-hosts.slow.test.ts
   "docs/guides/certificates.md", // certificates-page.slow.test.ts
   "docs/guides/recovery.md", // recover.slow.test.ts
-  "docs/guides/backup.md#Restore a backup", // restoring-page.slow.test.ts
+  "docs/guides/restore.md", // restoring-page.slow.test.ts
   "docs/guides/tour.md#Run nodes by hand", // nodes-by-hand.slow.test.ts
   "docs/guides/state-machine.md", // state-machine-page.slow.test.ts
   "docs/guides/monitoring.md", // runbooks.slow.test.ts

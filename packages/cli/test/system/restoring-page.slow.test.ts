@@ -1,4 +1,4 @@
-/** Follows the restore in docs/guides/backup.md on a secure cluster of real processes, which are killed on the way. */
+/** Follows the restore in docs/guides/restore.md on a secure cluster of real processes, which are killed on the way. */
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
@@ -16,9 +16,7 @@ import { ManualShell } from "./manual-shell.ts";
 import { shellExamplesOf } from "./manual.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
-const COMMANDS = shellExamplesOf("docs/guides/backup.md#Restore a backup").map(
-  ({ command }) => command,
-);
+const COMMANDS = shellExamplesOf("docs/guides/restore.md").map(({ command }) => command);
 const [RESTORE = ""] = COMMANDS;
 const ADMIN = "quorate --config prod/quorate.json";
 
@@ -91,7 +89,7 @@ class Site {
   }
 }
 
-test("backup.md: a secure cluster is restored under a running application", async (t) => {
+test("restore.md: a secure cluster is restored under a running application", async (t) => {
   const site = await Site.found(t);
   await site.type(`${ADMIN} user add shop --readwrite shop/ --out shop.creds`);
   await using shop = new QuorateClient({
@@ -145,7 +143,7 @@ const STEPS: Readonly<Record<string, (node: Daemon) => Promise<unknown>>> = {
 };
 
 test(
-  "backup.md: kill -9 of the command and all nodes at each step",
+  "restore.md: kill -9 of the command and all nodes at each step",
   { skip: !IS_LONG },
   async (t) => {
     const site = await Site.found(t);

@@ -1,6 +1,6 @@
 const MIB = 1024 * 1024;
 
-/* As in docs/guides/backup.md. A backup's size already includes most of what a key costs. */
+/* As in docs/guides/restore.md. A backup's size already includes most of what a key costs. */
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
 const KEY_BYTES = 64;
