@@ -4,12 +4,15 @@ import { type Command, commandProgram } from "./command-program.ts";
 
 /** Placeholders, flags and shell strings in a description, unless they are already marked as code. */
 const CODE = /`[^`]+`|<\w+>|(?<![\w-])--[a-z][a-z\d-]*|\$'[^']*'|(?:\\x\w\w)+/gu;
+/** An argument or flag that means the same in this many commands is explained once, at the top. */
+const COMMON_MIN = 3;
 
 export async function commandsPage(): Promise<string> {
   const program = await commandProgram();
   const groups = [...Map.groupBy(subcommandsOf(program), (command) => command.helpGroup())].map(
     ([heading, commands]) => ({ title: heading.replace(/(?: \(.*)?:$/u, ""), commands }),
   );
+  const common = commonItems(program);
   const link = (command: Command): string => `[${command.name()}](#quorate-${command.name()})`;
   return `# Commands
 
@@ -21,7 +24,14 @@ ${groups.map(({ title, commands }) => `- **${title}:** ${commands.map(link).join
 
 ## Shared flags
 
-${itemsOf(program, new Set())}
+${[...itemsOf(program).values()].join("\n")}
+
+## Common arguments and flags
+
+Each command's section begins with its arguments, and with those of its flags that are explained here or
+under an earlier subcommand. Its other flags follow.
+
+${common.join("\n")}
 
 ## Choosing nodes and credentials
 
@@ -44,20 +54,42 @@ ${Object.values(EXIT_CODES)
   .map(({ code, meaning }) => `| ${code} | ${meaning} |`)
   .join("\n")}
 
-${groups.flatMap(({ title, commands }) => [`## ${title}`, ...commands.map((one) => sectionOf(one, "quorate"))]).join("\n\n")}`;
+${groups.flatMap(({ title, commands }) => [`## ${title}`, ...commands.map((one) => sectionOf(one, "quorate", new Set(common)))]).join("\n\n")}`;
 }
 
-/** A command's heading, purpose, arguments and flags, followed by those of its subcommands. */
-function sectionOf(command: Command, parent: string, shown = new Set<string>()): string {
+/** The lines that several commands share, at most one for each term. */
+function commonItems(program: Command): string[] {
+  const itemsBelow = (command: Command): [string, string][] => [
+    ...itemsOf(command),
+    ...subcommandsOf(command).flatMap(itemsBelow),
+  ];
+  const commands = subcommandsOf(program).map(itemsBelow);
+  const usersOf = (line: string): number =>
+    commands.filter((items) => items.some(([, other]) => other === line)).length;
+  const common = new Map(commands.flat().filter(([, line]) => usersOf(line) >= COMMON_MIN));
+  return [...common.values()].sort();
+}
+
+/**
+ * A command's heading, purpose, arguments and flags, followed by those of its subcommands.
+ * @param shown the lines that the reader has met, which are not repeated.
+ */
+function sectionOf(command: Command, parent: string, shown: Set<string>): string {
   const path = `${parent} ${command.name()}`;
   const summary = command.summary().replace(/^./u, (first) => first.toUpperCase());
   const purpose = command.description() === "" ? `${summary}.` : command.description();
   const aliases = command.aliases().map((alias) => ` Alias: \`${alias}\`.`);
-  const usage = command.usage().replace(/^\[options\] ?(?:\[command\])?/u, "");
+  let usage = command.usage().replace(/^\[options\] ?(?:\[command\])?/u, "");
+  const lines: string[] = [];
+  for (const [term, line] of itemsOf(command)) {
+    if (!shown.has(line)) lines.push(line);
+    else if (term.startsWith("-")) usage = `${usage} [${term.replace(/^-\w, /u, "")}]`.trim();
+    shown.add(line);
+  }
   return [
     `${command.parent?.parent === null ? "###" : "####"} ${path}`,
     `${usage === "" ? "" : `\`${usage}\`: `}${prose(purpose)}${aliases.join("")}`,
-    itemsOf(command, shown),
+    lines.join("\n"),
     ...subcommandsOf(command).map((child) => sectionOf(child, path, shown)),
   ].join("\n\n");
 }
@@ -68,8 +100,8 @@ function subcommandsOf(command: Command): Command[] {
   return command.commands.filter((child) => visible.includes(child));
 }
 
-/** @param shown the items of earlier commands in the same group, which are not explained again. */
-function itemsOf(command: Command, shown: Set<string>): string {
+/** The line that explains each argument and flag. */
+function itemsOf(command: Command): Map<string, string> {
   const help = command.createHelp();
   const items = new Map([
     ...command.registeredArguments
@@ -79,15 +111,13 @@ function itemsOf(command: Command, shown: Set<string>): string {
       .filter(({ hidden }) => !hidden)
       .map((option) => [option.flags, help.optionDescription(option)] as const),
   ]);
-  const [lines, repeated]: [string[], string[]] = [[], []];
   for (const [term, text] of items) {
-    const line = `- \`${term}\`: ${prose(text.replace(' (default: "")', "").replaceAll('"', ""))}`;
-    if (!shown.has(line)) lines.push(line);
-    else if (term.startsWith("-")) repeated.push(`\`${term}\``);
-    shown.add(line);
+    items.set(
+      term,
+      `- \`${term}\`: ${prose(text.replace(' (default: "")', "").replaceAll('"', ""))}`,
+    );
   }
-  if (repeated.length > 0) lines.push(`- ${repeated.join(", ")}: as above`);
-  return lines.join("\n");
+  return items;
 }
 
 function prose(text: string): string {

@@ -22,11 +22,13 @@ test("commands page: a command has its own arguments and flags, and nothing hidd
   const page = await commandsPage();
   const termsOf = (heading: string): string[] => {
     const section = page.split(/^#+ /mu).find((text) => text.startsWith(`${heading}\n`)) ?? "";
-    return section.match(/(?<=^- (?:`[^`]+`, )*`)[\w-]+/gmu) ?? [];
+    return section.match(/(?<=^- `)[\w-]+|(?<=\[)--[\w-]+/gmu) ?? [];
   };
-  assert.match(page, /^`<user>`: Change a user's password\.$/mu);
+  assert.match(page, /^`<user> \[--password-stdin\]`: Change a user's password\.$/mu);
   assert.deepEqual(termsOf("quorate lock"), ["name", "command", "--ttl", "--grace"]);
-  assert.deepEqual(termsOf("quorate user passwd"), ["--no-password", "--password-stdin"]);
+  assert.deepEqual(termsOf("quorate user passwd"), ["--password-stdin", "--no-password"]);
+  assert.deepEqual(termsOf("quorate ls"), ["--key-base64", "prefix"]);
+  assert.equal(page.match(/^- `--key-base64`: /gmu)?.length, 1);
   assert.doesNotMatch(page, /\(default: \)/u);
   assert.doesNotMatch(page, /^#+ quorate complete$/mu);
 });

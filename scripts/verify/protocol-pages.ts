@@ -77,7 +77,7 @@ function layoutTables(layouts: readonly Layout[]): string[] {
   const structures: string[][] = [];
   for (const { name, form, schema } of layouts) {
     const fields = Object.entries(schema)
-      .map(([key, field]) => (typeOf(field) === "integer" ? key : `${key} (${typeOf(field)})`))
+      .map(([key, field]) => `${nameOf(key, field)} (${typeOf(field)})`.replace(" (integer)", ""))
       .join(", ");
     const code = CODES.get(name);
     const level = REQUESTS.get(name)?.level;
@@ -103,12 +103,13 @@ function fieldTable({ name, form, schema }: Layout): string {
   const code = CODES.get(name);
   const rows = Object.entries(schema).map(([key, field], at) => [
     form === "map" ? "" : String(code === undefined ? at : at + 1),
-    key,
+    nameOf(key, field),
     typeOf(field),
     (comments.get(key) ?? "")
       .replaceAll(/\{@link (\S+)\}/gu, "`$1`")
       .replaceAll(/\b(n)ull\b/giu, "$1il")
-      .replaceAll(/\s+/gu, " "),
+      .replaceAll(/\s+/gu, " ")
+      .replaceAll(/ Absent means \w+\.|(?<=Nil) or absent/gu, ""),
   ]);
   return table(
     ["#", code === undefined ? `${name} (${form})` : `\`${name}\` (${code})`, "type", "meaning"],
@@ -116,10 +117,16 @@ function fieldTable({ name, form, schema }: Layout): string {
   );
 }
 
+function nameOf(key: string, field: Field<unknown>): string {
+  return "absent" in field ? `${key}?` : key;
+}
+
+/** Gives a default only if it is not the usual one, which the page explains under "Values". */
 function typeOf(field: Field<unknown>): string {
-  if (!("absent" in field)) return field.label;
-  if (field.absent === undefined) return `${field.label}; may be absent`;
-  return `${field.label}; absent: ${field.absent === null ? "nil" : JSON.stringify(field.absent)}`;
+  if (!("absent" in field) || field.absent === undefined) return field.label;
+  const absent = JSON.stringify(field.absent);
+  const usual = field.label.endsWith(" or nil") ? ["null"] : ["0", "false", "[]", '""'];
+  return usual.includes(absent) ? field.label : `${field.label}; absent: ${absent}`;
 }
 
 /** The comments of the fields in the call that declares `name`. */

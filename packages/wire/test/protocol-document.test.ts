@@ -49,5 +49,5 @@ test("protocol pages: name every refusal, error code, kind of event and status f
   }
   for (const kind of NODE_EVENT_KINDS) assert.ok(DOCUMENT.includes(`\`${kind}\``), kind);
   const status = DOCUMENT.slice(DOCUMENT.indexOf("## Status"), DOCUMENT.indexOf("## Streams"));
-  for (const name of nodeStatusNames) assert.match(status, new RegExp(`[| ]${name}[, ]`, "u"));
+  for (const name of nodeStatusNames) assert.match(status, new RegExp(`[| ]${name}[,? ]`, "u"));
 });

@@ -13,6 +13,9 @@ const ENTRY_POINTS: Readonly<Record<string, string>> = {
 /** The page opens with these. */
 const FIRST = ["QuorateClient", "KeySpace"];
 const KINDS = ["class", "function", "constant", "type"];
+/** Signatures leave out these parameters' types, which the introduction gives. */
+const USUAL_PARAMETER =
+  /(?<=\(|, )(?:(?:key|value|name|prefix|command): ByteSource|keys: Keys|lease: LeaseReference|(?:endpoint|user|role|service): string|options\?: RequestOptions)(?=[,)])/gu;
 
 const INTRODUCTION = `# API reference
 
@@ -21,7 +24,12 @@ summary of each method. Your editor shows the full documentation, from the packa
 [the client library](client.md), [recipes](../guides/recipes.md) and [embedding](../guides/embedding.md).
 
 A [\`QuorateClient\`](#quorateclient) has its own methods, and those of [\`KeySpace\`](#keyspace) for keys,
-leases, watches and locks.`;
+leases, watches and locks. Unless a signature gives another type:
+
+- \`key\`, \`value\`, \`name\`, \`prefix\` and \`command\` are a \`ByteSource\`: a string or bytes.
+- \`keys\` is a [selection of keys](client.md#read-many-keys), and \`lease\` is a lease or its id.
+- \`endpoint\` (a \`host:port\`), \`user\`, \`role\` and \`service\` are strings.
+- \`options\` are [\`RequestOptions\`](#requestoptions).`;
 
 interface Entry extends Outline {
   readonly name: string;
@@ -83,6 +91,8 @@ function describe({ name, code, comment, members }: Entry): string[] {
 }
 
 function summaryOf({ name, code, members }: Entry): string {
+  if (name === "NodeStatus")
+    return "- `NodeStatus` has [the fields of a status](protocol.md#status).";
   const fields = members.map((member) => member.name).join(", ");
   const definition = oneLine(code).replace(/^(?:interface|type) /u, "");
   if (fields !== "") return `- \`${definition} { ${fields} }\``;
@@ -107,7 +117,8 @@ function lineOf({ code, comment }: Pick<Signature, "code" | "comment">, isWhole:
 function oneLine(code: string): string {
   return code
     .replace(/^get (\w+)\(\)/u, "$1")
-    .replaceAll(/\/\*.*?\*\/|\b(?:readonly|abstract) (?=(?:readonly )?\w+\??:)/gsu, "")
+    .replaceAll(/\/\*.*?\*\/|\b(?:readonly|abstract|declare) (?=(?:readonly )?\w+\??:)/gsu, "")
     .replaceAll(/\s+/gu, " ")
-    .replaceAll(/(?<=[(<]) |,? (?=\)|>[^=])|(?<== )\| /gu, "");
+    .replaceAll(/(?<=[(<]) |,? (?=\)|>[^=])|(?<== )\| /gu, "")
+    .replaceAll(USUAL_PARAMETER, (parameter) => parameter.replace(/:.*/u, ""));
 }

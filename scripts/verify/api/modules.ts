@@ -149,7 +149,9 @@ export class Module {
     return nodesOf(statement).flatMap((node) => {
       if (node.id?.type !== "Identifier") return [];
       const { name } = node.id;
-      this.#declared.set(name, { name, module: this, node, start });
+      // An overloaded function has its comment at the first signature.
+      const first = node.type === "FunctionDeclaration" ? this.#declared.get(name) : undefined;
+      this.#declared.set(name, { name, module: this, node, start: first?.start ?? start });
       return [name];
     });
   }
@@ -161,6 +163,7 @@ function nodesOf(statement: ESTree.Program["body"][number]): readonly Declaratio
       return statement.declarations;
     case "ClassDeclaration":
     case "FunctionDeclaration":
+    case "TSDeclareFunction":
     case "TSInterfaceDeclaration":
     case "TSTypeAliasDeclaration":
       return [statement];
