@@ -89,7 +89,7 @@ export function startReadRound(state: RaftState, leader: LeaderState): void {
 /**
  * In back-to-back rounds, only the quorum that replied fastest is asked again, because further
  * replies would come too late to matter. The others are asked at the next tick if the round is
- * still open (decision 0016).
+ * still open (decision 0020).
  */
 function sendRound(state: RaftState, leader: LeaderState, reads: readonly PendingRead[]): void {
   const knowsQuickest = hasQuorum(
