@@ -1,16 +1,18 @@
-/** The table of differences in docs/guides/etcd-api.md, from the list that the proofs use. */
+/** The differences in docs/reference/etcd.md, from the list that the proofs use. */
 import { readFileSync } from "node:fs";
 import { DIFFERENCES } from "../etcd/differences.ts";
 
-export const ETCD_GUIDE = "docs/guides/etcd-api.md";
+export const ETCD_PAGE = "docs/reference/etcd.md";
 
-const TABLE =
-  /(?<=<!-- Generated from scripts\/etcd\/differences\.ts: npm run fix -->\n\n)(?:\|.*\n)+/u;
+const GENERATED =
+  /(?<=<!-- Generated from scripts\/etcd\/differences\.ts: npm run fix -->\n\n).*?(?=<!-- End )/su;
 
-/** The whole guide, with a current table. */
-export function etcdGuide(): string {
-  const guide = readFileSync(ETCD_GUIDE, "utf8");
-  if (!TABLE.test(guide)) throw new Error(`${ETCD_GUIDE} has lost its table of differences`);
-  const rows = [["topic", "on Quorate", "why"], ["-", "-", "-"], ...Object.values(DIFFERENCES)];
-  return guide.replace(TABLE, () => rows.map((cells) => `| ${cells.join(" | ")} |\n`).join(""));
+/** The whole page, with a current list. */
+export function etcdPage(): string {
+  const page = readFileSync(ETCD_PAGE, "utf8");
+  if (!GENERATED.test(page)) throw new Error(`${ETCD_PAGE} has lost its list of differences`);
+  const sections = [...Map.groupBy(Object.values(DIFFERENCES), ([topic]) => topic)].map(
+    ([topic, items]) => `### ${topic}\n\n${items.map(([, what]) => `- ${what}\n`).join("")}\n`,
+  );
+  return page.replace(GENERATED, () => sections.join(""));
 }

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { apiPage } from "./api/api-page.ts";
 import { commandsPage } from "./commands-page.ts";
 import { configurationPage } from "./configuration-page.ts";
-import { ETCD_GUIDE, etcdGuide } from "./etcd-differences.ts";
+import { ETCD_PAGE, etcdPage } from "./etcd-differences.ts";
 import { limitsPage } from "./limits-page.ts";
 import { protocolPages } from "./protocol-pages.ts";
 
@@ -35,7 +35,7 @@ async function generate(): Promise<[page: string, text: string][]> {
       async ([page, markdown]) => [page, `${NOTICE}\n\n${await markdown()}\n`] as const,
     ),
   );
-  return [...pages, ...protocolPages(), [ETCD_GUIDE, etcdGuide()] as const].map(([page, input]) => [
+  return [...pages, ...protocolPages(), [ETCD_PAGE, etcdPage()] as const].map(([page, input]) => [
     page,
     execFileSync("node_modules/.bin/oxfmt", ["--stdin-filepath", page], {
       input,
