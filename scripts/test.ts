@@ -18,7 +18,7 @@ import { TestRun } from "./test/test-run.ts";
 
 const HELP = `Usage: npm test [-- [options] [part of a path ...]]
 
-Without arguments, runs the main tests in about five minutes. A part of a path, --name, --changed
+Without arguments, runs the main tests in about nine minutes. A part of a path, --name, --changed
 and --since also select slow tests. Checks that take longer are proofs: see npm run prove.
 
   --fast          only the fast tests, which start no daemon: about a minute
