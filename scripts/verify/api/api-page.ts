@@ -91,8 +91,9 @@ function describe({ name, code, comment, members }: Entry): string[] {
 }
 
 function summaryOf({ name, code, members }: Entry): string {
-  if (name === "NodeStatus")
+  if (name === "NodeStatus") {
     return "- `NodeStatus` has [the fields of a status](protocol.md#status).";
+  }
   const fields = members.map((member) => member.name).join(", ");
   const definition = oneLine(code).replace(/^(?:interface|type) /u, "");
   if (fields !== "") return `- \`${definition} { ${fields} }\``;

@@ -150,7 +150,7 @@ export class Module {
       if (node.id?.type !== "Identifier") return [];
       const { name } = node.id;
       // An overloaded function has its comment at the first signature.
-      const first = node.type === "FunctionDeclaration" ? this.#declared.get(name) : undefined;
+      const first = "params" in node ? this.#declared.get(name) : undefined;
       this.#declared.set(name, { name, module: this, node, start: first?.start ?? start });
       return [name];
     });

@@ -17,7 +17,7 @@ import { NONE } from "./mvcc/version-table.ts";
 import { startOf } from "./store-change.ts";
 import { EARLIER_LIMITS, FREE_SCANS } from "./transaction/transaction-limits.ts";
 
-/* In the units of ports/work.ts. docs/reference/store.md states these weights. */
+/* In the units of ports/work.ts. docs/reference/store.md quotes the first two. */
 const STEP_WORK = 100;
 /** Visiting an existing key and the deleted ones around it, and sorting it by a revision. */
 const KEY_WORK = 10;
