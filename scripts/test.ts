@@ -1,6 +1,6 @@
 /** Runs the tests and reports them as one run, ending with the slowest tests and the totals. */
 import "./terminal/closed-output.ts";
-import { existsSync, mkdtempSync, readdirSync, rmSync, statfsSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, statfsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -63,7 +63,8 @@ function folderOfUnitTests(): string {
  * because it may hold evidence.
  */
 function temporaryFolderIn(parent: string): string {
-  const folder = mkdtempSync(join(parent, "quorate-"));
+  // On macOS the parent is behind a link, and tests compare paths.
+  const folder = mkdtempSync(join(realpathSync(parent), "quorate-"));
   process.on("exit", (code) => {
     const isEmpty = readdirSync(folder).length === 0;
     if (code === 1 && !isEmpty) process.stderr.write(`the tests' files are kept in ${folder}\n`);

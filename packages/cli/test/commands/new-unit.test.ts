@@ -33,7 +33,8 @@ const CASES: readonly (readonly [string, string, RegExp | null])[] = [
 
 for (const [state, setUp, refusal] of CASES) {
   const title = `the unit ${refusal === null ? "starts" : "refuses to start"} with ${state}`;
-  test(title, { skip: process.platform !== "linux" }, (t) => {
+  const skip = process.platform === "linux" ? false : "the unit needs Linux's coreutils";
+  test(title, { skip }, (t) => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-unit-"));
     t.after(() => rmSync(folder, { recursive: true }));
     const run = (script: string): { status: number | null; stdout: string } =>

@@ -19,8 +19,11 @@ const SCRIPTS = [
 
 for (const isDetached of [true, false]) {
   for (const [what, script, graceMs] of SCRIPTS) {
-    if (what === "an orphan" && !isDetached && process.platform !== "linux") continue;
     test(`terminate, ${isDetached ? "off" : "on"} a terminal: ends ${what}`, async (context) => {
+      if (what === "an orphan" && !isDetached && process.platform !== "linux") {
+        context.skip("only /proc shows whose orphan it is");
+        return;
+      }
       const file = join(temporaryFolder(context), "pid");
       writeFileSync(file, "");
       const options = { environment: process.env, input: new Uint8Array(0), isDetached };

@@ -47,7 +47,7 @@ require("node:net").createServer().listen(port, "127.0.0.1", () => setTimeout(()
 
 test(
   "process identity: a killed process is gone only once its port is free",
-  { skip: process.platform !== "linux" },
+  { skip: process.platform === "linux" ? false : "looks into /proc" },
   async (context) => {
     const path = join(temporaryFolder(context), "data");
     for (const port of await freePorts(10)) {

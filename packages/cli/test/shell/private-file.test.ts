@@ -91,7 +91,7 @@ test("an export follows symbolic links, also when it is resumed twice", async (t
 
 test(
   "an export does not replace the file behind a descriptor",
-  { skip: process.platform !== "linux" },
+  { skip: process.platform === "linux" ? false : "only on Linux is /dev/fd a folder of links" },
   async (t) => {
     const folder = temporaryFolder(t);
     const [link, log] = [join(folder, "link"), join(folder, "log")];

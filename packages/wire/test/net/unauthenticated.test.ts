@@ -16,7 +16,9 @@ import { failureOf, N2, NO_CERTIFICATE, peerHello, secureHost, setupOf } from ".
 import { connectTo, type Host } from "../../../testkit/src/peers.ts";
 
 /** Only Linux has more than one loopback address by default. */
-const MANY_ADDRESSES = { skip: process.platform !== "linux" };
+const MANY_ADDRESSES = {
+  skip: process.platform === "linux" ? false : "only Linux has all of 127.0.0.0/8",
+};
 
 /** The start of a TLS record that never ends. */
 const STALLED = Uint8Array.of(0x16, 3, 1, 2, 0);

@@ -1,0 +1,40 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    name: ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: ubuntu-latest, command: .ci/run }
+          - { os: macos-latest, command: npm test }
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The compatibility tests build earlier releases from their commits.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          # The oldest that a clone supports. The build installs its own Node.js and pnpm.
+          node-version: 20
+          package-manager-cache: false
+      - name: Install the programs without which some tests skip
+        if: runner.os == 'Linux'
+        run: sudo apt-get update && sudo apt-get install -y fish strace tmux zsh
+      - run: ${{ matrix.command }}
