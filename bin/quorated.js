@@ -1,5 +1,6 @@
 #!/usr/bin/env sh
 ":" /*
+[ "${OS:-}" = Windows_NT ] && exec node "$0" "$@"
 self=$0
 [ -L "$self" ] && self=$(readlink -f "$self")
 here=${self%/*}

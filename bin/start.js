@@ -1,9 +1,16 @@
 import { existsSync } from "node:fs";
 
+
 /** Also in choose-node.sh. */
 const NODE_MAJOR_MIN = 24;
 
 export const NODE_NEEDED = `quorate needs Node.js ${NODE_MAJOR_MIN} or newer, this is ${process.version}`;
+
+const ON_WINDOWS = {
+  what: "quorate does not run on Windows itself",
+  why: "its commands and nodes need Linux or macOS; only the client library works here",
+  remedy: "wsl --install, then install Node.js and quorate inside WSL",
+};
 
 /**
  * Runs a program of this package in this process. This file must be readable for every Node.js that
@@ -12,8 +19,11 @@ export const NODE_NEEDED = `quorate needs Node.js ${NODE_MAJOR_MIN} or newer, th
 export async function start(program) {
   const file = new URL(`../dist/${program}.js`, import.meta.url);
   const fault = findFault(program, file);
-  if (fault === null) await import(file.href);
-  else report(fault);
+  if (fault !== null) {
+    report(fault);
+    return;
+  }
+  await import(file.href);
 }
 
 export function report({ what, why, remedy }) {
@@ -22,6 +32,7 @@ export function report({ what, why, remedy }) {
 }
 
 function findFault(program, file) {
+  if (process.platform === "win32") return ON_WINDOWS;
   if (!existsSync(file)) {
     return {
       what: "this copy of quorate is not built",

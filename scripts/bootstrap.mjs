@@ -302,6 +302,14 @@ async function main([step, ...args]) {
     const known = Object.keys(STEPS).join(", ");
     throw new StepError(`unknown step "${step}"`, `the steps are ${known}`, "npm start");
   }
+  if (process.platform === "win32") {
+    const remedy = "wsl --install, then install Node.js and clone the repository inside WSL";
+    throw new StepError(
+      "quorate does not run on Windows itself",
+      "it needs Linux or macOS",
+      remedy,
+    );
+  }
   const major = Number.parseInt(process.versions.node, 10);
   if (major < NODE_MAJOR_MIN) {
     const why = `this is Node ${process.versions.node}; setup needs ${NODE_MAJOR_MIN} or newer`;

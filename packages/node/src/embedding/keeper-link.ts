@@ -80,6 +80,9 @@ export class KeeperLink {
 
 /** The launcher finds or downloads a Node.js as it does for the command, unless this one will do. */
 function spawnKeeper(): ChildProcess {
+  if (process.platform === "win32") {
+    throw new Error("Quorate's nodes do not run on Windows itself: run this program inside WSL");
+  }
   const launcher = join(import.meta.dirname, "../../../../bin", "cluster-keeper.js");
   // The test runner's loaders and debugger are not meant for the daemons.
   const { NODE_OPTIONS: _, ...env } = process.env;

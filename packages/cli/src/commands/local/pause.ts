@@ -69,9 +69,6 @@ async function changePause(
   selectors: readonly string[],
   action: PauseAction,
 ): Promise<void> {
-  if (process.platform === "win32") {
-    throw new CommandError("failed", "processes cannot be paused on Windows");
-  }
   const cluster = requireLocalCluster(context);
   const ids =
     action.from === "paused"

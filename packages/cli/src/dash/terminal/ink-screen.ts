@@ -86,13 +86,11 @@ function App(
   const frames = useRef(0);
   frames.current += 1;
   onFrame(frames.current);
-  // A Windows console scrolls when its last cell is written.
-  const rows = process.platform === "win32" ? size.rows - 1 : size.rows;
-  const lines = frameLines(dashboard.model(), { columns: size.columns, rows }, style);
+  const lines = frameLines(dashboard.model(), size, style);
   const { stdout } = useStdout();
   const shown = useRef<Screen | null>(null);
   useLayoutEffect(() => {
-    const screen = { columns: size.columns, rows, lines };
+    const screen = { ...size, lines };
     const output = repaint(shown.current, screen);
     shown.current = screen;
     if (output !== "") stdout.write(output);
@@ -150,7 +148,6 @@ function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
   const { stdout } = useStdout();
   const stopJob = useRef<(() => void) | null>(null);
   useEffect(() => {
-    if (process.platform === "win32") return undefined;
     let isMounted = true;
     let isReleased = false;
     const release = async (meanwhile?: () => void): Promise<void> => {

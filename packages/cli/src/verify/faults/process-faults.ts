@@ -126,7 +126,6 @@ export class PauseFault implements FaultKind {
   readonly #paused = new Set<NodeId>();
 
   isPossible({ cluster }: FaultTarget): true | string {
-    if (process.platform === "win32") return "processes cannot be paused on Windows";
     return cluster === null ? NOT_LOCAL : true;
   }
 
