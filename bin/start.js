@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 
+import { useCompileCache } from "./compile-cache.js";
 
 /** Also in choose-node.sh. */
 const NODE_MAJOR_MIN = 24;
@@ -23,6 +24,7 @@ export async function start(program) {
     report(fault);
     return;
   }
+  useCompileCache();
   await import(file.href);
 }
 

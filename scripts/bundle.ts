@@ -155,7 +155,11 @@ const COMMON: InputOptions = {
   external: ["react-devtools-core"],
   transform: { define: { "process.env.NODE_ENV": '"production"' } },
   checks: { ineffectiveDynamicImport: false },
+  experimental: { attachDebugInfo: "none" },
 };
+
+/** V8 keeps a program's text in memory. Names and line breaks stay, for readable stack traces. */
+const ONLY_LICENSES = { legal: true, annotation: false, jsdoc: false };
 
 async function bundlePrograms(
   input: Readonly<Record<string, string>>,
@@ -171,6 +175,7 @@ async function bundlePrograms(
   const { output } = await build.write({
     dir: UNFINISHED,
     codeSplitting: { groups },
+    comments: ONLY_LICENSES,
     banner: ({ facadeModuleId }) =>
       facadeModuleId === join(ROOT, DAEMON.daemon) ? PROGRAM_BANNER : "",
   });
@@ -179,7 +184,11 @@ async function bundlePrograms(
 
 async function bundleAlone(input: Record<string, string>): Promise<readonly OutputChunk[]> {
   await using build = await rolldown({ ...COMMON, input });
-  const { output } = await build.write({ dir: UNFINISHED, codeSplitting: false });
+  const { output } = await build.write({
+    dir: UNFINISHED,
+    codeSplitting: false,
+    comments: ONLY_LICENSES,
+  });
   return output.filter((file) => file.type === "chunk");
 }
 

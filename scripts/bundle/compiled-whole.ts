@@ -11,11 +11,18 @@ const LAZY_AGAIN = "lazy-again.js";
  */
 export const PROGRAM_BANNER: string = `import "./${LAZY_AGAIN}";`;
 
+/** Local clusters run the starter without `bin/start.js`. */
+const USE_CACHE =
+  'import { useCompileCache } from "../bin/compile-cache.js";\nuseCompileCache();\n';
+
+/** Otherwise Node.js holds a copy of the code until it exits, and a killed daemon saves nothing. */
+const SAVE_CACHE = 'process.getBuiltinModule("node:module").flushCompileCache();\n';
+
 /** The texts of files by their names: `starter` runs the module `program`, compiled whole. */
 export function starterFiles(starter: string, program: string): Readonly<Record<string, string>> {
   return {
-    [starter]: `${setting("--no-lazy")}await import("./${program}");\n`,
-    [LAZY_AGAIN]: setting("--lazy"),
+    [starter]: `${USE_CACHE}${setting("--no-lazy")}await import("./${program}");\n`,
+    [LAZY_AGAIN]: SAVE_CACHE + setting("--lazy"),
   };
 }
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env node
 // Runs on any Node with ES modules, so that an old one gets a clear error, not a failed import.
-import module from "node:module";
 
 const NODE_MAJOR_MIN = 24;
 
@@ -11,6 +10,5 @@ if (Number(process.versions.node.split(".")[0]) < NODE_MAJOR_MIN) {
   );
   process.exitCode = 1;
 } else {
-  module.enableCompileCache();
   await import("../dist/main.js");
 }

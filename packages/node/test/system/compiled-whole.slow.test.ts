@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { globSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -30,10 +30,11 @@ const HOOK = `
 test("the daemon has code that has not run yet, and keeps it: an election waits for no compiler", async (t) => {
   const hook = join(temporaryFolder(t), "tell-code.mjs");
   writeFileSync(hook, HOOK);
+  const cache = { NODE_COMPILE_CACHE: temporaryFolder(t) };
   const codeOf = async (path: string): Promise<{ before: number; after: number }> => {
     const cluster = await Daemons.start(t, {
       program: fileURLToPath(new URL(`../../../../${path}`, import.meta.url)),
-      environment: () => ({ NODE_OPTIONS: `--import ${hook}` }),
+      environment: () => ({ ...cache, NODE_OPTIONS: `--import ${hook}` }),
     });
     const daemon = await cluster.leader();
     await daemon.logged(({ msg }) => msg === "ready");
@@ -42,8 +43,16 @@ test("the daemon has code that has not run yet, and keeps it: an election waits 
     return { before: Number(before), after: Number(after) };
   };
   const whole = await codeOf("bin/quorated.js");
+  assert.notDeepEqual(
+    globSync("*/*", { cwd: cache.NODE_COMPILE_CACHE }),
+    [],
+    "saved while it runs",
+  );
+  const cached = await codeOf("bin/quorated.js");
   const withoutStarter = await codeOf("dist/daemon.js");
-  t.diagnostic(JSON.stringify({ whole, withoutStarter }));
-  assert.ok(whole.before > 1.3 * withoutStarter.before);
-  assert.ok(whole.after > 0.95 * whole.before);
+  t.diagnostic(JSON.stringify({ whole, cached, withoutStarter }));
+  for (const { before, after } of [whole, cached]) {
+    assert.ok(before > 1.3 * withoutStarter.before);
+    assert.ok(after > 0.95 * before);
+  }
 });

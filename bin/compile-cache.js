@@ -1,0 +1,73 @@
+// Node.js keeps compiled code between runs, and ignores an entry that is stale or damaged. But it
+// runs an entry whoever wrote it, and never deletes one. This file adds those two rules.
+import * as fs from "node:fs";
+import module from "node:module";
+import { basename, dirname, isAbsolute, join } from "node:path";
+
+/** Room for several versions. A larger cache is emptied. */
+const CACHE_MAX_BYTES = 32 * 1024 * 1024;
+
+/** What a small file counts for. This bounds their number, and so the time to add them up. */
+const FILE_MIN_BYTES = 64 * 1024;
+
+/** The last space on a disk is for a node's data. */
+const FREE_MIN_BYTES = 4 * CACHE_MAX_BYTES;
+
+const OPEN_TO_OTHERS = 0o077;
+const WRITABLE_BY_OTHERS = 0o022;
+const STICKY = 0o1000;
+
+/** Turns the cache on for this process, if it has a safe place. Child processes inherit nothing. */
+export function useCompileCache() {
+  const { HOME = "", XDG_CACHE_HOME = "", NODE_DISABLE_COMPILE_CACHE } = process.env;
+  const caches = isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : join(HOME, ".cache");
+  if (!isAbsolute(caches) || NODE_DISABLE_COMPILE_CACHE !== undefined) return;
+  try {
+    if (module.getCompileCacheDir() !== undefined) return;
+    const folder = ensureFolder(join(ensureFolder(caches), "quorate-compiled"));
+    // A link is refused, because the folder that it names would be emptied.
+    const stats = fs.lstatSync(folder);
+    if (!stats.isDirectory() || stats.uid !== process.geteuid()) return;
+    if ((stats.mode & OPEN_TO_OTHERS) !== 0) return;
+    emptyIfLarge(folder);
+    const { bavail, bsize } = fs.statfsSync(folder);
+    if (bavail * bsize >= FREE_MIN_BYTES) module.enableCompileCache(folder);
+  } catch {
+    // The program only starts more slowly.
+  }
+}
+
+/** Creates the folder if it is missing. Returns a path to it that no other user can redirect. */
+function ensureFolder(path) {
+  const parent = fs.realpathSync.native(dirname(path));
+  requireTrusted(parent);
+  const folder = join(parent, basename(path));
+  if (!fs.existsSync(folder)) fs.mkdirSync(folder, 0o700);
+  return folder;
+}
+
+/** Whoever can write to any folder above the cache can replace it. */
+function requireTrusted(folder) {
+  const { uid, mode } = fs.lstatSync(folder);
+  const isForeign = uid !== 0 && uid !== process.geteuid();
+  const isShared = (mode & WRITABLE_BY_OTHERS) !== 0 && (mode & STICKY) === 0;
+  if (isForeign || isShared) throw new Error(`other users can write to ${folder}`);
+  if (folder !== dirname(folder)) requireTrusted(dirname(folder));
+}
+
+function emptyIfLarge(folder) {
+  if (bytesIn(folder) <= CACHE_MAX_BYTES) return;
+  for (const name of fs.readdirSync(folder)) {
+    fs.rmSync(join(folder, name), { recursive: true, force: true });
+  }
+}
+
+function bytesIn(folder) {
+  let bytes = 0;
+  for (const name of fs.readdirSync(folder)) {
+    const path = `${folder}/${name}`;
+    const stats = fs.lstatSync(path, { throwIfNoEntry: false });
+    bytes += Math.max(FILE_MIN_BYTES, stats?.isDirectory() ? bytesIn(path) : (stats?.size ?? 0));
+  }
+  return bytes;
+}
