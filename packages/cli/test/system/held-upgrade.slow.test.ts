@@ -19,81 +19,92 @@ import { runHere, TODAY } from "./run-here.ts";
 const WRITE_EVERY_MS = 10;
 const PREFIX = "shop/";
 
-testWith(
-  "11e7bc09",
-  "a secure cluster is upgraded under load, rolled back, upgraded again and finished",
-  async (t, released) => {
-    const site = await Site.start(t, released.quorated);
-    const { nodes } = site;
-    const [n1, n2, n3] = nodes;
-    assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
-    await site.succeed("init");
-    const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
-    await using client = new ReleasedClient(await site.addUser("shop"));
-    const writer = new Writer(client);
-    const restart = async (node: Daemon, program: string): Promise<void> => {
-      assert.equal(await node.end("SIGTERM"), 0);
-      node.launch({ program });
-      await site.succeed("status", "--wait", "healthy");
+const RELEASES = [
+  { release: "11e7bc09", held: 7 },
+  { release: "e4499008", held: 9 },
+] as const;
+
+for (const { release, held } of RELEASES) {
+  testWith(
+    release,
+    "a secure cluster is upgraded under load, rolled back, upgraded again and finished",
+    async (t, released) => {
+      const site = await Site.start(t, released.quorated);
+      const { nodes } = site;
+      const [n1, n2, n3] = nodes;
+      assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
+      await site.succeed("init");
+      const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
+      await using client = new ReleasedClient(await site.addUser("shop"));
+      const writer = new Writer(client);
+      const restart = async (node: Daemon, program: string): Promise<void> => {
+        assert.equal(await node.end("SIGTERM"), 0);
+        node.launch({ program });
+        await site.succeed("status", "--wait", "healthy");
+        await writer.advance();
+      };
+
+      await restart(n1, QUORATED);
+      await site.shows(
+        /Mixed versions: .*\(reads up to format 10\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
+      );
+      await eventually("a refusal that names the old members", async () => {
+        const { code, stderr } = await site.run("finish-upgrade", "-y");
+        assert.notEqual(code, 0);
+        return /n2 runs an older version\n.*n3 runs an older version/u.exec(stderr);
+      });
+      for (const node of [n2, n3]) await restart(node, QUORATED);
+      await site.shows(
+        new RegExp(`^(?![^]*Mixed)[^]*format ${held} is held.*Next: quorate .*finish-upgrade`, "u"),
+      );
+
+      // What the new version stores and hands out, the old one must open.
+      const later = await site.addUser("later");
+      const lease = await client.grantLease(600_000);
+      await client.txn({
+        success: [op.put(`${PREFIX}a`, "", { lease }), op.put(`${PREFIX}b`, "")],
+      });
+      await client.txn({ success: [op.deleteRange({ prefix: `${PREFIX}b` })] });
+      await site.succeed("key", "rotate");
+      const backup = join(site.folder, "held.backup");
+      await site.succeed("snapshot", "save", backup);
+      await site.untilSnapshots();
+      for (const node of nodes) await restart(node, released.quorated);
+      await site.assertSameState(writer);
+      await using laterClient = new ReleasedClient(later);
+      await laterClient.get(`${PREFIX}0`);
+      const inspect = [released.quorate, "snapshot", "status", backup];
+      await promisify(execFile)(process.execPath, inspect);
+
+      for (const node of nodes) await restart(node, QUORATED);
+      const unconfirmed = await site.run("finish-upgrade");
+      assert.match(unconfirmed.stderr, /Enable format 10\? This cannot be undone.*Add -y/u);
+      const denied = await site.run("finish-upgrade", "-y", "--credentials", later.credentials);
+      assert.equal(denied.code, 10, denied.stderr);
+      await site.shows(new RegExp(`format ${held} is held`, "u"));
+      await site.succeed("finish-upgrade", "-y");
+      const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
+      assert.deepEqual([again.isChanged, again.format], [false, 10]);
+      await until("format 10 on every node", async () =>
+        (await site.statuses()).every(({ format }) => format === 10),
+      );
+      await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
+
+      await site.assertSameState(writer);
       await writer.advance();
-    };
+      await n3.end("SIGTERM");
+      n3.launch({ program: released.quorated, mayEnd: true });
+      await n3.awaitEnd();
+      assert.match(n3.lastWords, new RegExp(`has format 10.*reads up to ${held}`, "u"));
 
-    await restart(n1, QUORATED);
-    await site.shows(
-      /Mixed versions: .*\(reads up to format 10\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
-    );
-    await eventually("a refusal that names the old members", async () => {
-      const { code, stderr } = await site.run("finish-upgrade", "-y");
-      assert.notEqual(code, 0);
-      return /n2 runs an older version\n.*n3 runs an older version/u.exec(stderr);
-    });
-    for (const node of [n2, n3]) await restart(node, QUORATED);
-    await site.shows(/^(?![^]*Mixed)[^]*format 7 is held.*Next: quorate .*finish-upgrade/u);
-
-    // What the new version stores and hands out, the old one must open.
-    const later = await site.addUser("later");
-    const lease = await client.grantLease(600_000);
-    await client.txn({ success: [op.put(`${PREFIX}a`, "", { lease }), op.put(`${PREFIX}b`, "")] });
-    await client.txn({ success: [op.deleteRange({ prefix: `${PREFIX}b` })] });
-    await site.succeed("key", "rotate");
-    const backup = join(site.folder, "held.backup");
-    await site.succeed("snapshot", "save", backup);
-    await site.untilSnapshots();
-    for (const node of nodes) await restart(node, released.quorated);
-    await site.assertSameState(writer);
-    await using laterClient = new ReleasedClient(later);
-    await laterClient.get(`${PREFIX}0`);
-    const inspect = [released.quorate, "snapshot", "status", backup];
-    await promisify(execFile)(process.execPath, inspect);
-
-    for (const node of nodes) await restart(node, QUORATED);
-    const unconfirmed = await site.run("finish-upgrade");
-    assert.match(unconfirmed.stderr, /Enable format 10\? This cannot be undone.*Add -y/u);
-    const denied = await site.run("finish-upgrade", "-y", "--credentials", later.credentials);
-    assert.equal(denied.code, 10, denied.stderr);
-    await site.shows(/format 7 is held/u);
-    await site.succeed("finish-upgrade", "-y");
-    const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
-    assert.deepEqual([again.isChanged, again.format], [false, 10]);
-    await until("format 10 on every node", async () =>
-      (await site.statuses()).every(({ format }) => format === 10),
-    );
-    await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
-
-    await site.assertSameState(writer);
-    await writer.advance();
-    await n3.end("SIGTERM");
-    n3.launch({ program: released.quorated, mayEnd: true });
-    await n3.awaitEnd();
-    assert.match(n3.lastWords, /has format 10.*reads up to 7/u);
-
-    const count = await writer.stop();
-    await lease.revoke();
-    const { kvs } = await client.list({ prefix: PREFIX });
-    assert.equal(kvs.length, count);
-    assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
-  },
-);
+      const count = await writer.stop();
+      await lease.revoke();
+      const { kvs } = await client.list({ prefix: PREFIX });
+      assert.equal(kvs.length, count);
+      assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
+    },
+  );
+}
 
 /** Three nodes with the settings that `quorate new` writes. They stay the same across versions. */
 class Site {
