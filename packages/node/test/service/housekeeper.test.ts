@@ -223,6 +223,21 @@ test("Housekeeper: ends a lease when its time is over, and says nothing while th
   assert.equal(leader.results.length, length, "an idle cluster writes nothing");
 });
 
+test("Housekeeper: stops writing timestamps once the last lease is revoked", () => {
+  const leader = new Leader();
+  const entriesAfterRevoking = (leaseId: string): number => {
+    leader.do({ kind: "leaseRevoke", leaseId });
+    leader.clock.pass(2000);
+    const { length } = leader.results;
+    leader.clock.pass(10_000);
+    return leader.results.length - length;
+  };
+  leader.do({ kind: "leaseGrant", leaseId: "a1", ttlMs: 60_000 });
+  leader.do({ kind: "leaseGrant", leaseId: "a2", ttlMs: 60_000 });
+  assert.equal(entriesAfterRevoking("a1"), 10);
+  assert.equal(entriesAfterRevoking("a2"), 0);
+});
+
 // Rules: 54
 test("Housekeeper: adds nothing to what waits for a full disk, and goes on once there is room", () => {
   const leader = new Leader();

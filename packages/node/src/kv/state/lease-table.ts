@@ -150,6 +150,7 @@ export class LeaseTable {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
     this.#leases.delete(id);
+    if (this.#leases.size === 0) this.#noneEndsBeforeMs = Infinity;
     this.#hash.remove(this.#memberOf(lease));
   }
 
