@@ -7,8 +7,9 @@ import { CeilingSystem } from "./bench/ceiling-system.ts";
 import { cloneAt } from "./bench/commit-clone.ts";
 import { EtcdApiSystem } from "./bench/etcd-api-system.ts";
 import { EtcdSystem } from "./bench/etcd-system.ts";
+import { compareFollowers, type FollowerPlan, isReplicated } from "./bench/followers.ts";
 import { QuorateSystem } from "./bench/quorate-system.ts";
-import { describe, lossesOf } from "./bench/report.ts";
+import { describe, judgeFollowers, lossesOf } from "./bench/report.ts";
 import { runBench } from "./bench/run.ts";
 import { findUnsyncedAnswers } from "./bench/sync-check.ts";
 import type { System } from "./bench/system.ts";
@@ -35,6 +36,9 @@ ${NAMES.join(" ")}
   --against <what>  compare with etcd, etcd-api (this clone under the load of etcd's Go client),
                     ceiling (the same sockets and disk writes without Raft), a commit, or the folder
                     of another built clone; can be repeated
+  --follower <what> instead, run this clone and a commit or another built clone as followers of one
+                    leader, and compare their CPU time; exit 1 if the ratio is below 0.95; default:
+                    put-256, and 4 rounds
   --secure          run this clone with TLS and permission checks, under an ordinary user's load,
                     and compare it with itself in plaintext
   --etcd-api        load each clone through its etcd API, with the same Go client as etcd; only this
@@ -52,6 +56,7 @@ ${NAMES.join(" ")}
   npm run bench -- put-256 get-256 --secure
   npm run bench -- put-256 txn get-256 create --etcd-api --against etcd
   npm run bench -- watch lock --against etcd --against HEAD~1 --rounds 1
+  npm run bench -- --follower HEAD~1
 
 A ratio above 1 means that this clone is better. Compare only figures from the same run. A
 workload takes about 15 s for each system and round.
@@ -69,15 +74,21 @@ interface BenchOptions {
   readonly file: string | null;
 }
 
+interface FollowerOptions extends FollowerPlan {
+  readonly theirName: string;
+  readonly workloads: readonly Workload[];
+}
+
 /** Returns null for `--help`. @throws UsageError */
-function readArguments(): BenchOptions | null {
+function readArguments(): BenchOptions | FollowerOptions | null {
   const { values, positionals } = parseOptions({
     allowPositionals: true,
     options: {
       against: { type: "string", multiple: true, default: [] },
+      follower: { type: "string" },
       secure: { type: "boolean", default: false },
       "etcd-api": { type: "boolean", default: false },
-      rounds: { type: "string", default: "3" },
+      rounds: { type: "string" },
       "no-loss": { type: "boolean", default: false },
       "no-sync-check": { type: "boolean", default: false },
       tables: { type: "boolean", default: false },
@@ -92,6 +103,14 @@ function readArguments(): BenchOptions | null {
     throw new UsageError(`unknown workload "${unknown}"; choose from ${NAMES.join(", ")}`);
   }
   const basePort = wholeNumber("base-port", values["base-port"], 1, 65_535);
+  if (values.follower !== undefined) {
+    const { against, secure, tables, json } = values;
+    if (against.length > 0 || secure || values["etcd-api"] || tables || json !== undefined) {
+      throw new UsageError("--follower takes only workloads, --rounds and --base-port");
+    }
+    const rounds = wholeNumber("rounds", values.rounds ?? "4", 3);
+    return { ...followerOptions(values.follower, positionals), ours: ROOT, basePort, rounds };
+  }
   if (values.secure && values["etcd-api"]) throw new UsageError("choose --secure or --etcd-api");
   const systems = ownSystems(values, basePort);
   for (const name of values.against) {
@@ -103,12 +122,34 @@ function readArguments(): BenchOptions | null {
   return {
     systems,
     workloads,
-    rounds: wholeNumber("rounds", values.rounds, 1),
+    rounds: wholeNumber("rounds", values.rounds ?? "3", 1),
     isLossFailure: values["no-loss"],
     checksSyncs: !values["no-sync-check"],
     printsTables: values.tables,
     file: values.json ?? null,
   };
+}
+
+function followerOptions(
+  name: string,
+  asked: readonly string[],
+): Pick<FollowerOptions, "theirs" | "theirName" | "workloads"> {
+  const names = asked.length === 0 ? ["put-256"] : asked;
+  const workloads = WORKLOADS.filter((one) => names.includes(one.name));
+  if (!workloads.every(isReplicated)) {
+    throw new UsageError("--follower measures writes; choose puts, txn or lock");
+  }
+  const clone = cloneNamed(name);
+  if (clone !== null) return { theirs: clone.folder, theirName: clone.name, workloads };
+  throw new UsageError(`--follower takes a commit or the folder of a built clone, not "${name}"`);
+}
+
+function cloneNamed(name: string): { name: string; folder: string } | null {
+  const folder = resolve(name);
+  if (existsSync(join(folder, "node_modules/.bin/quorate")))
+    return { name: basename(folder), folder };
+  const built = cloneAt(ROOT, name);
+  return built === null ? null : { name, folder: built };
 }
 
 function ownSystems(flags: Record<"secure" | "etcd-api", boolean>, basePort: number): System[] {
@@ -122,20 +163,36 @@ function systemNamed(name: string, basePort: number, isEtcdApi: boolean): System
   if (name === "etcd-api") return new EtcdApiSystem(name, ROOT, basePort);
   if (name === "ceiling") return new CeilingSystem();
   const Clone = isEtcdApi ? EtcdApiSystem : QuorateSystem;
-  const clone = resolve(name);
-  if (existsSync(join(clone, "node_modules/.bin/quorate"))) {
-    return new Clone(basename(clone), clone, basePort);
-  }
-  const built = cloneAt(ROOT, name);
-  if (built !== null) return new Clone(name, built, basePort);
+  const clone = cloneNamed(name);
+  if (clone !== null) return new Clone(clone.name, clone.folder, basePort);
   throw new UsageError(
     `--against takes etcd, etcd-api, ceiling, a commit or the folder of a built clone, not "${name}"`,
   );
 }
 
+async function benchFollowers(asked: FollowerOptions): Promise<number> {
+  const losses: string[] = [];
+  for (const workload of asked.workloads) {
+    const { text, isLoss } = judgeFollowers(
+      await compareFollowers(asked, workload),
+      asked.theirName,
+    );
+    process.stdout.write(`${workload.name}\n${text}\n`);
+    if (isLoss) losses.push(workload.name);
+  }
+  return reportLosses(losses);
+}
+
+/** Returns the exit code. */
+function reportLosses(losses: readonly string[]): number {
+  if (losses.length > 0) process.stderr.write(`error: clearly slower in ${losses.join(", ")}\n`);
+  return losses.length === 0 ? 0 : 1;
+}
+
 async function main(): Promise<number> {
   const asked = readArguments();
   if (asked === null) return printHelp(HELP);
+  if ("theirs" in asked) return await benchFollowers(asked);
   const unsynced = asked.checksSyncs ? findUnsyncedAnswers(ROOT) : null;
   if (unsynced !== null) {
     process.stderr.write(`${unsynced}error: could not confirm that replies wait for fsync\n`);
@@ -158,9 +215,7 @@ async function main(): Promise<number> {
   if (asked.printsTables) process.stdout.write(`\n${tablesOf(measured, names)}\n`);
   if (file !== null) writeFileSync(file, `${JSON.stringify(measured, null, 2)}\n`);
   if (!asked.isLossFailure) return 0;
-  const losses = names.slice(1).flatMap((other) => lossesOf(measured, "quorate", other));
-  if (losses.length > 0) process.stderr.write(`error: clearly slower in ${losses.join(", ")}\n`);
-  return losses.length === 0 ? 0 : 1;
+  return reportLosses(names.slice(1).flatMap((other) => lossesOf(measured, "quorate", other)));
 }
 
 await runMain("npm run bench", main);

@@ -37,17 +37,21 @@ export class QuorateSystem implements System {
     return {
       pids: () => pids,
       loadCommand: (workload) => [
-        process.execPath,
-        LOAD,
-        libraryOf(this.#clone),
-        nodes.endpoints.join(","),
-        JSON.stringify(workload),
+        ...loadCommandOf(this.#clone, nodes.endpoints, workload),
         ...credentials,
       ],
       failOver: (times) => failOver(nodes, times),
       stop: () => nodes.remove(),
     };
   }
+}
+
+export function loadCommandOf(
+  clone: string,
+  endpoints: readonly string[],
+  workload: Workload,
+): [string, ...string[]] {
+  return [process.execPath, LOAD, libraryOf(clone), endpoints.join(","), JSON.stringify(workload)];
 }
 
 /** The leader comes first. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describe, lossesOf } from "./report.ts";
+import { describe, judgeFollowers, lossesOf } from "./report.ts";
 import type { Measurement } from "./run.ts";
 import { tablesOf } from "./tables.ts";
 
@@ -73,4 +73,22 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
     "| --- | --: | --: | --: | --: | --: | --: |",
     "| put, 1 client | 300/s | 2 ms | 100/s | 2 ms | 3.00 (2.00 to 4.00) | 0.60 (0.50 to 0.70) |",
   ]);
+});
+
+test("bench: the ratio of two followers depends on neither their places nor the machine's speed", () => {
+  // The second place costs a fifth more, and the machine is half as fast in the second round.
+  const judged = (ourCost: number) =>
+    judgeFollowers(
+      [
+        { oursUs: 10 * ourCost, theirsUs: 12 },
+        { oursUs: 24 * ourCost, theirsUs: 20 },
+      ],
+      "old",
+    );
+  assert.match(judged(1).text, /quorate to old: 1\.00 \(rounds: 1\.20 0\.83\)$/u);
+  assert.match(judged(1.1).text, /quorate to old: 0\.91 /u);
+  assert.deepEqual(
+    [0.8, 1, 1.04, 1.1].map((cost) => judged(cost).isLoss),
+    [false, false, false, true],
+  );
 });

@@ -53,6 +53,32 @@ export function lossesOf(measured: readonly Measurement[], ours: string, theirs:
   });
 }
 
+/** The CPU time per request of two followers of one leader. */
+export interface FollowerRound {
+  readonly oursUs: number;
+  readonly theirsUs: number;
+}
+
+/** Two followers of the same build differ by less than this. */
+const FOLLOWER_LOSS = 0.95;
+
+/** As everywhere, a ratio above 1 means that ours is better. */
+export function judgeFollowers(
+  rounds: readonly FollowerRound[],
+  theirs: string,
+): { text: string; isLoss: boolean } {
+  const ratios = rounds.map(({ oursUs, theirsUs }) => theirsUs / oursUs);
+  // Unlike a median, the geometric mean cancels the advantage of a place that the builds take in turns.
+  const ratio = ratios.reduce((product, one) => product * one) ** (1 / ratios.length);
+  const cost = (name: keyof FollowerRound): string =>
+    median(rounds.map((one) => one[name])).toFixed(1);
+  const lines = [
+    `  a follower's CPU time per request: quorate ${cost("oursUs")} µs, ${theirs} ${cost("theirsUs")} µs`,
+    `  quorate to ${theirs}: ${ratio.toFixed(2)} (rounds: ${ratios.map((one) => one.toFixed(2)).join(" ")})`,
+  ];
+  return { text: lines.join("\n"), isLoss: ratio < FOLLOWER_LOSS };
+}
+
 /** What a workload is judged by. */
 export interface Score {
   readonly value: number;

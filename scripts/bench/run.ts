@@ -70,15 +70,28 @@ async function measure(running: RunningSystem, workload: Workload): Promise<Resu
     return { figures: running.failOver(workload.total), costs: null };
   }
   const pids = running.pids();
-  const [program, ...args] = running.loadCommand(workload);
+  const { figures, spent } = await runLoad(running.loadCommand(workload), () => {
+    const before = countCosts(pids);
+    return () => costsSince(before, pids, workload.total);
+  });
+  return { figures, costs: spent };
+}
+
+/** Calls `startMeter` after the warm-up, and the function that it returns after the last request. */
+export async function runLoad<Spent>(
+  [program, ...args]: readonly [string, ...string[]],
+  startMeter: () => () => Spent,
+): Promise<{ figures: LoadFigures; spent: Spent }> {
   const child = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
-  const ended = once(child, "exit");
+  const kill = (): void => void child.kill();
+  process.once("exit", kill);
+  const ended = once(child, "exit").finally(() => process.off("exit", kill));
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   await lines.next();
-  const before = countCosts(pids);
+  const readMeter = startMeter();
   const last = await lines.next();
-  const costs = costsSince(before, pids, workload.total);
+  const spent = readMeter();
   await ended;
-  if (last.done === true) throw new Error(`the load of ${workload.name} ended without a result`);
-  return { figures: JSON.parse(last.value) as LoadFigures, costs };
+  if (last.done === true) throw new Error("the load ended without a result");
+  return { figures: JSON.parse(last.value) as LoadFigures, spent };
 }

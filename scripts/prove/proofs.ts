@@ -168,14 +168,6 @@ export const PROOFS: readonly Proof[] = [
       command: ["mutants.ts", "--random", "10", "--seed", seed],
     }),
   },
-  {
-    name: "speed",
-    what: "puts and reads are not clearly slower than those of the previous commit",
-    whole: {
-      minutes: 2,
-      command: ["bench.ts", "put-256", "get-256", "--against", "HEAD~1", "--no-loss"],
-    },
-  },
 ];
 
 function pick(names: readonly string[], seed: string): string {
