@@ -130,12 +130,14 @@ const builtinsByName: Plugin = {
     const isLate = LOADED_LATE.has(name);
     const lines = Object.entries(process.getBuiltinModule(name) ?? {}).map(([key, value]) => {
       const isLateFunction = isLate && typeof value === "function" && /^[a-z]/u.test(key);
-      const read = isLateFunction ? `(...args) => ${builtin}.${key}(...args)` : `${builtin}.${key}`;
+      const read = isLateFunction
+        ? `(...args) => (loaded ??= ${builtin}).${key}(...args)`
+        : `${builtin}.${key}`;
       return `const _${key} = ${read}; export { _${key} as ${key} };`;
     });
     const traps = `get: (_, key) => ${builtin}[key], has: (_, key) => key in ${builtin}`;
     const whole = isLate ? `new Proxy({}, { ${traps} })` : builtin;
-    return [`export default ${whole};`, ...lines].join("\n");
+    return ["let loaded;", `export default ${whole};`, ...lines].join("\n");
   },
 };
 

@@ -92,7 +92,7 @@ export interface SnapshotStatus {
 /** Hooks for events and metrics. They run synchronously in the driver, so they must be fast. */
 export interface DriverObserver<Result = unknown> {
   /** Called once per step, with the core's state after the previous step and after this one. */
-  onStep(before: RaftView, after: RaftView): void;
+  onStep?(before: RaftView, after: RaftView): void;
   onMessageReceived?(from: NodeId, message: RaftMessage): void;
   /** Called before the message is handed to the transport. */
   onMessageSent?(to: NodeId, message: RaftMessage): void;

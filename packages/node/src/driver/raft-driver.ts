@@ -585,7 +585,7 @@ export class RaftDriver<Result> {
     this.#changes.noteLeadership(ledTerm, this.#tickCount);
     this.#snapshots.observe(view);
     this.#transfers.settle(view, this.#tickCount);
-    this.#observer.onStep(before, view);
+    this.#observer.onStep?.(before, view);
   }
 
   #apply(entries: readonly LogEntry[], leaderId: NodeId | null): void {

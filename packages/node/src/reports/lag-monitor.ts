@@ -61,6 +61,7 @@ export class LagMonitor {
   /** Called after every step of the driver, and so at least once per tick. */
   onStep(before: RaftView, view: RaftView): void {
     if (view.currentTerm !== before.currentTerm) this.#followers.clear();
+    if (view.peers.length === 0 && this.#followers.size === 0) return;
     const nowMs = this.#node.clock.nowMs();
     for (const peer of view.peers) this.#update(peer, view, nowMs);
     if (this.#followers.size === view.peers.length) return;

@@ -39,7 +39,7 @@ import type { Log } from "../reports/log.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
-import { Observers } from "../reports/observers.ts";
+import { combineObservers } from "../reports/observers.ts";
 import { StoreMonitor } from "../reports/store-monitor.ts";
 import { lastIndexOf, Telemetry } from "../reports/telemetry.ts";
 import { DurableFlags } from "../security/durable-flags.ts";
@@ -365,7 +365,7 @@ export class NodeAssembly implements MemberParts {
       snapshotSendBytesPerSecond: this.config.snapshotSendBytesPerSecond,
       onContradicted: ({ message }) => this.#contradicted(message),
       coreObserver: this.telemetry.source.decisions,
-      observer: new Observers<KvResult>([
+      observer: combineObservers<KvResult>([
         this.#securityObserver(),
         ...(this.security.isSecure ? [new SecureSetting(this)] : []),
         this.telemetry.source,
@@ -389,7 +389,6 @@ export class NodeAssembly implements MemberParts {
 
   #securityObserver(): DriverObserver<KvResult> {
     return {
-      onStep: () => undefined,
       onApplied: (_entry, result) => {
         if (result?.kind === "accessChanged") this.#enforceFlags();
       },

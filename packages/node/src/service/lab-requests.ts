@@ -42,8 +42,6 @@ export class LabRequests implements DriverObserver {
     this.#node = node;
   }
 
-  onStep(): void {}
-
   onPersisted(_batch: unknown, durationMs: number): void {
     for (const syncs of this.#syncs) syncs.add(durationMs);
   }

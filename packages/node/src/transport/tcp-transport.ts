@@ -415,8 +415,9 @@ export class TcpTransport implements Transport {
     if (this.#closed) return;
     this.#lastContactMs.set(id, this.#options.clock.nowMs());
     if (this.#options.filter?.admits(id, message) === false) return;
-    handlers.onMessage(id, message);
+    // First, so that the batch ends before a step that the message schedules, and causes no second one.
     this.#scheduleBatchEnd();
+    handlers.onMessage(id, message);
   }
 
   #scheduleBatchEnd(): void {

@@ -145,7 +145,6 @@ export class Deployment {
         this.#options.etcd?.onServing(node);
       },
       observerOf: (machine) => ({
-        onStep: () => undefined,
         onApplied: (entry, result) => {
           const events = lineage.record(machine, revision, this.#stage.nowMs);
           for (const event of events) this.onChange(event);

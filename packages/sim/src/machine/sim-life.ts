@@ -163,7 +163,6 @@ export class SimLife {
     const { data, machine, leases } = this;
     const { id } = data;
     return {
-      onStep: () => {},
       onMessageSent: (to, message) => {
         data.checker.messageSent(id, to, message);
         leases.messageSent(message);

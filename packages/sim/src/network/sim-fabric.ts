@@ -16,7 +16,7 @@ import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcom
 import { PORT_LIMITS } from "@quorate/node/internal/server/assembly-options";
 import { NodeAssembly } from "@quorate/node/internal/server/node-assembly";
 import type { Log } from "@quorate/node/internal/reports/log";
-import { Observers } from "@quorate/node/internal/reports/observers";
+import { combineObservers } from "@quorate/node/internal/reports/observers";
 import { OriginKeeper } from "@quorate/node/internal/membership/origin-keeper";
 import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
 import { RaftDriver } from "@quorate/node/internal/driver/raft-driver";
@@ -109,7 +109,7 @@ export function messageFabric(ingredients: NodeIngredients): NodeFabric {
     snapshotChunkMaxBytes: snapshots.pieceMaxBytes,
     snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
     createCore: ingredients.createCore,
-    observer: new Observers<KvResult>([
+    observer: combineObservers<KvResult>([
       keeper,
       // The driver is constructed before the components that use it.
       {

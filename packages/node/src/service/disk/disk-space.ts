@@ -120,11 +120,8 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     this.#replaceableBytes = Infinity;
   }
 
-  onStep(): void {
-    this.#peakBytes = Math.max(this.#peakBytes, this.#size.bytes);
-  }
-
   onApplied({ data }: LogEntry): void {
+    this.#peakBytes = Math.max(this.#peakBytes, this.#size.bytes);
     this.#replaceableBytes += data.length + ROW_BYTES;
   }
 

@@ -29,7 +29,7 @@ export class SnapshotSize {
     const rowBytes = (keyCount + oldVersions.oldVersionCount) * ROW_BYTES;
     const pairBytes = payloadBytes + oldVersions.oldVersionBytes;
     const allBytes = rowBytes + pairBytes + leaseCount * LEASE_RECORD_BYTES + applicationBytes;
-    return allBytes + this.#store.replyBytes - (this.#isCurrent ? this.#replacedBytes : 0);
+    return allBytes + this.#store.replyBytes - this.#ifCurrent(this.#replacedBytes);
   }
 
   /**
@@ -37,7 +37,7 @@ export class SnapshotSize {
    * they must not be the reason to refuse it.
    */
   get lastingBytes(): number {
-    return this.bytes - (this.#isCurrent ? this.#deletionBytes : 0);
+    return this.bytes - this.#ifCurrent(this.#deletionBytes);
   }
 
   /** Whether the estimate is about to fall, because compacted history is being freed. */
@@ -66,6 +66,11 @@ export class SnapshotSize {
       this.#replacedBytes += versions.bytesOf(older) + ROW_BYTES;
     }
     return this.#next < end;
+  }
+
+  /** Every step asks, and following a weak reference is slow. */
+  #ifCurrent(countedBytes: number): number {
+    return countedBytes > 0 && this.#isCurrent ? countedBytes : 0;
   }
 
   get #isCurrent(): boolean {
