@@ -146,8 +146,9 @@ function followerOptions(
 
 function cloneNamed(name: string): { name: string; folder: string } | null {
   const folder = resolve(name);
-  if (existsSync(join(folder, "node_modules/.bin/quorate")))
+  if (existsSync(join(folder, "node_modules/.bin/quorate"))) {
     return { name: basename(folder), folder };
+  }
   const built = cloneAt(ROOT, name);
   return built === null ? null : { name, folder: built };
 }
