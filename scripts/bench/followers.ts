@@ -79,7 +79,9 @@ async function withNodes<T>(
   const kill = (): void => nodes.forEach((node) => node.kill("SIGKILL"));
   for (const signal of SIGNALS) process.on(signal, kill);
   try {
-    const stopped = Promise.race(exits).then(() => Promise.reject(new Error("a node has stopped")));
+    const stopped = Promise.race(exits).then(() => {
+      throw new Error(nodes.some(({ killed }) => killed) ? "interrupted" : "a node has stopped");
+    });
     return await Promise.race([use(endpoints), stopped]);
   } finally {
     kill();
