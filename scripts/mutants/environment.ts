@@ -38,6 +38,8 @@ export class TryEnvironment {
     this.variables = {
       ...inherited,
       NODE_OPTIONS: `--conditions=@quorate/source --import=${PRELOAD}`,
+      // Stripping the types takes longer than most tests. Node validates an entry against its source.
+      NODE_COMPILE_CACHE: join(ROOT, ".quorate", "compiled"),
       // The daemons that system tests start run from what was built otherwise.
       QUORATE_FROM_SOURCES: "1",
       ...change,

@@ -2,6 +2,7 @@ import { join, resolve } from "node:path";
 import { run } from "node:test";
 import type { TestEvent } from "node:test/reporters";
 import type { TestRef } from "../rules/rule-tests.ts";
+import { HEAP_FLAGS } from "../test/heap-flags.ts";
 import { ROOT, TryEnvironment } from "./environment.ts";
 import type { Mutant } from "./mutant.ts";
 
@@ -17,6 +18,9 @@ const FILE_MAX_MS = 120_000;
 
 /** What failed may leave something open that keeps its file from ending. */
 const AFTER_RED_MS = 3000;
+
+/** Tests that have passed without a mutant. Many mutants are caught by the same one. */
+const GREEN = new Set<string>();
 
 interface TestRun {
   /** The title of the first red test; the file where it failed as a whole. */
@@ -42,9 +46,10 @@ export async function tryMutant(mutant: Mutant, tests: readonly TestRef[]): Prom
       const again = red === file ? titles : [titlePattern(red)];
       const why = await environment.whyUnfit();
       if (why !== null) return { kind: "unfit", why };
-      if (!(await isGreenWithout(file, again))) {
+      if (!GREEN.has(by) && !(await isGreenWithout(file, again))) {
         return { kind: "unfit", why: `${by} is red anyway` };
       }
+      if (red !== file) GREEN.add(by);
       return { kind: "caught", by };
     }
     const why = passed === 0 ? "no test has such a title" : await environment.whyUnfit();
@@ -93,6 +98,7 @@ async function runFile(
     files: [join(ROOT, file)],
     cwd: ROOT,
     env: environment.variables,
+    execArgv: [...HEAP_FLAGS],
     timeout: FILE_MAX_MS,
     signal: stop.signal,
     ...(titles.length === 0 ? {} : { testNamePatterns: titles.map((one) => new RegExp(one, "u")) }),

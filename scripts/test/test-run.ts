@@ -5,23 +5,16 @@ import { run as runTests } from "node:test";
 import { spec, type TestEvent } from "node:test/reporters";
 import type { Durations } from "./durations.ts";
 import { FileQueue } from "./file-queue.ts";
+import { HEAP_FLAGS } from "./heap-flags.ts";
 import { SHARED_PROCESS, SharedEvents } from "./shared-events.ts";
 
 const TEST_TIMEOUT_MS = 1_800_000;
 /** The totals with which node:test ends each of its runs. */
 const COUNT = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) ([\d.]+)$/u;
 const SLOWEST = 10;
-/**
- * Other tests keep the cores busy, so parallel garbage collection would mostly wait for its own
- * threads, and take a third of the CPU time. A process holds all sources, which makes each full
- * collection expensive, so its heap starts large.
- */
 const EXEC_ARGV = [
   "--conditions=@quorate/source",
-  "--single-threaded-gc",
-  "--min-semi-space-size=32",
-  "--initial-old-space-size=512",
-  "--external-memory-accounted-in-global-limit",
+  ...HEAP_FLAGS,
   `--import=${join(import.meta.dirname, "storage-thread.ts")}`,
 ];
 

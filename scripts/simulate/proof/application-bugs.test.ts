@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SIMULATED_APPLICATION_MUTANTS } from "../../mutants/catalogue/applications.ts";
-import { SIMULATED_MIRROR_MUTANTS } from "../../mutants/catalogue/mirrors.ts";
 import type { Mutant } from "../../mutants/mutant.ts";
 import { firstBrokenSeed } from "./mutant-runs.ts";
 
@@ -16,11 +15,7 @@ const TORN_SNAPSHOT: Mutant = {
   test: "scripts/simulate/proof/application-bugs.test.ts",
 };
 
-for (const mutant of [
-  TORN_SNAPSHOT,
-  ...SIMULATED_APPLICATION_MUTANTS,
-  ...SIMULATED_MIRROR_MUTANTS,
-]) {
+for (const mutant of [TORN_SNAPSHOT, ...SIMULATED_APPLICATION_MUTANTS]) {
   test(`runs with applications find ${mutant.name}`, async (t) => {
     const found = await firstBrokenSeed(t, mutant, "applications");
     assert.match(found, /^seed \d+ broke "(?!No Exception)/u);

@@ -5,6 +5,7 @@ import type { TestContext } from "node:test";
 import { promisify } from "node:util";
 import { TryEnvironment } from "../../mutants/environment.ts";
 import type { Mutant } from "../../mutants/mutant.ts";
+import { HEAP_FLAGS } from "../../test/heap-flags.ts";
 
 const SEEDS = 200;
 
@@ -17,7 +18,8 @@ export async function firstBrokenSeed(
   const environment = await TryEnvironment.open(mutant);
   t.after(() => environment.close());
   const program = join(import.meta.dirname, "first-broken-seed.ts");
-  const { stdout } = await promisify(execFile)(process.execPath, [program, String(SEEDS), kind], {
+  const args = [...HEAP_FLAGS, program, String(SEEDS), kind];
+  const { stdout } = await promisify(execFile)(process.execPath, args, {
     env: environment.variables,
     signal: t.signal,
   });
