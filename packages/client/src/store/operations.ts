@@ -2,7 +2,7 @@
  * The steps of a transaction, exported as `op`: `op.put("a", "1")`. Each validates and copies its
  * arguments, and may throw a RequestError `invalid` or `tooLarge`.
  */
-import type { KeyRange, LeaseId, PutOperation } from "@quorate/wire";
+import { type KeyRange, type LeaseId, type PutOperation, rangeOperation } from "@quorate/wire";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import {
   DELETE_RANGE_MISREADINGS,
@@ -66,7 +66,7 @@ export interface DeleteAnswer {
 export const PUT_CHOICES: readonly string[] = ["lease", "ignoreLease", "ignoreValue", "prevKv"];
 
 /** Sets a key. */
-export function put(key: ByteSource, value: ByteSource, options: PutChoices = {}): Step<PutAnswer> {
+export function put(key: ByteSource, value: ByteSource, options?: PutChoices): Step<PutAnswer> {
   const passed = new PassedOptions(options, PUT_CHOICES, PUT_STEP_MISREADINGS);
   return putStep(keyArgument(key), valueArgument(value), passed);
 }
@@ -106,16 +106,16 @@ export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId):
 }
 
 /** Reads keys. It sees the changes made by earlier steps. */
-export function list(keys: Keys, options: SelectOptions = {}): Step<ListAnswer> {
+export function list(keys: Keys, options?: SelectOptions): Step<ListAnswer> {
   const passed = new PassedOptions(options, SELECT_OPTIONS, SELECT_MISREADINGS);
   const selection = selectionArgument(keysArgument(keys, options), passed);
-  return new Step({ kind: "range", ...selection }, (answer) =>
+  return new Step(rangeOperation(selection), (answer) =>
     answer.kind === "range" ? printable({ ...answer, kvs: answer.kvs.map(storedRecord) }) : null,
   );
 }
 
 /** Deletes keys. */
-export function deleteRange(keys: Keys, options: DeleteChoices = {}): Step<DeleteAnswer> {
+export function deleteRange(keys: Keys, options?: DeleteChoices): Step<DeleteAnswer> {
   const passed = new PassedOptions(options, ["prevKv"], DELETE_RANGE_MISREADINGS);
   return deleteStep(keysArgument(keys, options), passed);
 }

@@ -87,7 +87,8 @@ export const SELECT_OPTIONS: readonly string[] = LIST_OPTIONS.filter(
 /** @throws RequestError `invalid`. */
 export function selectionArgument(range: KeyRange, passed: PassedOptions): RangeSelection {
   return {
-    ...range,
+    key: range.key,
+    rangeEnd: range.rangeEnd,
     revision: passed.count("revision", 0) ?? 0,
     limit: passed.count("limit", 0) ?? 0,
     sortOrder: passed.word("order", SORT_ORDERS),

@@ -137,7 +137,8 @@ export class Writes {
       return this.#run("put", branches, limits);
     });
     const found = result.succeeded ? null : (result.responses[0].kvs[0] ?? null);
-    return { ...positionOf(result), succeeded: result.succeeded, found };
+    const { index, term, revision, succeeded } = result;
+    return { index, term, revision, succeeded, found };
   }
 
   txn<Success extends Steps, Failure extends Steps>(
@@ -252,7 +253,8 @@ export class Writes {
         read: (reply) => {
           this.#calls.saw(reply.revision);
           const outcome = outcomeOf(own, reply.answer);
-          return outcome === null ? null : { ...positionOf(reply), ...outcome };
+          const { index, term, revision } = reply;
+          return outcome === null ? null : { index, term, revision, ...outcome };
         },
       }),
     );

@@ -133,3 +133,22 @@ export interface WatchEvent {
   /** The previous record, if it was requested and has not been compacted. */
   readonly prevKv: KeyRecord | null;
 }
+
+/** The step that reads `selection`. By hand, because a spread of this many fields is slow. */
+export function rangeOperation(selection: RangeSelection): Extract<Operation, { kind: "range" }> {
+  return {
+    kind: "range",
+    key: selection.key,
+    rangeEnd: selection.rangeEnd,
+    revision: selection.revision,
+    limit: selection.limit,
+    sortOrder: selection.sortOrder,
+    sortTarget: selection.sortTarget,
+    keysOnly: selection.keysOnly,
+    countOnly: selection.countOnly,
+    minModRevision: selection.minModRevision,
+    maxModRevision: selection.maxModRevision,
+    minCreateRevision: selection.minCreateRevision,
+    maxCreateRevision: selection.maxCreateRevision,
+  };
+}

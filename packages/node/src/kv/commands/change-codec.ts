@@ -20,7 +20,7 @@ import type {
   MixedChangeList,
 } from "./kv-command.ts";
 import { changeListOf, isKeySize, isValueSize } from "./kv-command.ts";
-import { decodeVersion3, encodeVersion3 } from "./store-command-codec.ts";
+import { decodeVersion3, packVersion3, writeVersion3 } from "./store-command-codec.ts";
 
 const CONDITION_BYTES = 8;
 const LENGTH_BYTES = 4;
@@ -55,10 +55,10 @@ export function encodeChanges(
   { changes, clusterTimeMs }: (ChangeList | MixedChangeList) & CommandEnvelope,
   allocate: Allocate,
 ): Uint8Array {
-  const parts = changes.map((one) => (one.kind === "txn" ? encodeVersion3(one, one, pooled) : one));
+  const parts = changes.map((one) => (one.kind === "txn" ? packVersion3(one, one) : one));
   let sizeBytes = HEADER_BYTES;
   for (const part of parts) {
-    sizeBytes += LENGTH_BYTES + ("kind" in part ? sizeOf(part) : part.length);
+    sizeBytes += LENGTH_BYTES + ("key" in part ? sizeOf(part) : part.sizeBytes);
   }
   const data = allocate(sizeBytes);
   const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
@@ -66,16 +66,12 @@ export function encodeChanges(
   let at = HEADER_BYTES;
   for (const part of parts) {
     const from = at + LENGTH_BYTES;
-    const end = "kind" in part ? write(data, view, from, part) : copy(data, from, part);
+    const end =
+      "key" in part ? write(data, view, from, part) : writeVersion3(data, view, from, part);
     view.setUint32(at, end - from);
     at = end;
   }
   return data;
-}
-
-/** Uses Node's pool, because a part lives only until it is copied into the entry. */
-function pooled(sizeBytes: number): Uint8Array {
-  return Buffer.allocUnsafe(sizeBytes);
 }
 
 function sizeOf(change: Change): number {
@@ -100,12 +96,6 @@ function write(data: Uint8Array, view: DataView, at: number, change: Change): nu
   if (change.kind === "delete") return valueAt;
   data.set(change.value, valueAt);
   return valueAt + change.value.length;
-}
-
-/** Returns the offset after `bytes`. */
-function copy(data: Uint8Array, at: number, bytes: Uint8Array): number {
-  data.set(bytes, at);
-  return at + bytes.length;
 }
 
 function flagsOf({ ifRevision = null, session }: Change): number {

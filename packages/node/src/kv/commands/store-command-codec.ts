@@ -66,19 +66,42 @@ type StoreCommand = Exclude<ClientCommand, KeyChange | SessionCommand> | Houseke
 /** Writes every byte that `allocate` returns. */
 export function encodeVersion3(
   command: StoreCommand,
-  { session, clusterTimeMs }: CommandEnvelope,
+  envelope: CommandEnvelope,
   allocate: Allocate,
 ): Uint8Array {
-  const body = encodeStoreCommand(command);
-  const prefixBytes = HEADER_BYTES + (session === null ? 0 : SESSION_BYTES);
-  const data = allocate(prefixBytes + body.length);
-  const view = new DataView(data.buffer, data.byteOffset, data.length);
-  const flags = session === null ? 0 : FLAG_SESSION;
-  const kind = STORE_KINDS.indexOf(command.kind) + 1;
-  writeHeader(view, 0, { version: 3, kind, flags, clusterTimeMs });
-  if (session !== null) writeSession(view, HEADER_BYTES, session);
-  data.set(body, prefixBytes);
+  const part = packVersion3(command, envelope);
+  const data = allocate(part.sizeBytes);
+  writeVersion3(data, new DataView(data.buffer, data.byteOffset, data.length), 0, part);
   return data;
+}
+
+/** A command whose body is encoded, so that its size is known. */
+interface PackedCommand {
+  readonly kind: number;
+  readonly envelope: CommandEnvelope;
+  readonly body: Uint8Array;
+  readonly sizeBytes: number;
+}
+
+export function packVersion3(command: StoreCommand, envelope: CommandEnvelope): PackedCommand {
+  const body = encodeStoreCommand(command);
+  const sizeBytes = HEADER_BYTES + (envelope.session === null ? 0 : SESSION_BYTES) + body.length;
+  return { kind: STORE_KINDS.indexOf(command.kind) + 1, envelope, body, sizeBytes };
+}
+
+/** Returns the offset after the command. */
+export function writeVersion3(
+  data: Uint8Array,
+  view: DataView,
+  at: number,
+  { kind, envelope, body, sizeBytes }: PackedCommand,
+): number {
+  const { session, clusterTimeMs } = envelope;
+  const flags = session === null ? 0 : FLAG_SESSION;
+  writeHeader(view, at, { version: 3, kind, flags, clusterTimeMs });
+  if (session !== null) writeSession(view, at + HEADER_BYTES, session);
+  data.set(body, at + sizeBytes - body.length);
+  return at + sizeBytes;
 }
 
 export function decodeVersion3(kindNumber: number, data: Uint8Array): DecodedCommand {
@@ -92,10 +115,16 @@ export function decodeVersion3(kindNumber: number, data: Uint8Array): DecodedCom
   if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
   const session = flags === 0 ? null : readSession(data, HEADER_BYTES);
   if (session === "bad") return invalid("the session fields are invalid");
-  const command = decodeStoreCommand(kind, data.subarray(prefixBytes));
-  return command === null
-    ? invalid(`the body of ${kind} is malformed`)
-    : { ...command, clusterTimeMs, session };
+  const body = data.subarray(prefixBytes);
+  // An entry can hold many transactions, so they are built without a view or a spread.
+  if (kind === "txn") {
+    const transaction = readPacked(() => decodeTransaction(body));
+    if (transaction !== null) return { kind, transaction, clusterTimeMs, session };
+  } else {
+    const command = decodeStoreCommand(kind, body);
+    if (command !== null) return { ...command, clusterTimeMs, session };
+  }
+  return invalid(`the body of ${kind} is malformed`);
 }
 
 function encodeStoreCommand(command: StoreCommand): Uint8Array {
@@ -132,11 +161,12 @@ function encodeStoreCommand(command: StoreCommand): Uint8Array {
  * Decodes `body`, or returns null if it is malformed for this kind. Byte fields are views of
  * `body`.
  */
-function decodeStoreCommand(kind: StoreCommand["kind"], body: Uint8Array): StoreCommand | null {
+function decodeStoreCommand(
+  kind: Exclude<StoreCommand["kind"], "txn">,
+  body: Uint8Array,
+): StoreCommand | null {
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
   switch (kind) {
-    case "txn":
-      return readPacked(() => ({ kind, transaction: decodeTransaction(body) }));
     case "changeAccess":
       return readAccessCommand(body);
     case "compact": {
@@ -190,7 +220,7 @@ function readMark(body: Uint8Array): StoreCommand | null {
   return isFlag ? { kind: "markEtcdApi", isServed: flag === 1 } : null;
 }
 
-function readPacked(decode: () => StoreCommand): StoreCommand | null {
+function readPacked<T>(decode: () => T): T | null {
   try {
     return decode();
   } catch (error) {

@@ -74,12 +74,23 @@ function refuseForm(
   const operations = Math.max(compare.length, success.length, failure.length);
   const isTooDeep = operations > 0 && depth > LIMITS.transactionDepth.value;
   if (operations > operationsMax || isTooDeep) return { code: "tooManyOperations" };
-  const keyFault = compare.map(refuseKey).find((fault) => fault !== null);
-  if (keyFault !== undefined) return keyFault;
-  for (const operation of [...success, ...failure]) {
+  for (const one of compare) {
+    const fault = refuseKey(one);
+    if (fault !== null) return fault;
+  }
+  const left = operationsMax - operations;
+  return refuseBranch(success, left, depth) ?? refuseBranch(failure, left, depth);
+}
+
+function refuseBranch(
+  branch: readonly Operation[],
+  nestedMax: number,
+  depth: number,
+): StoreRefusal | null {
+  for (const operation of branch) {
     const fault =
       operation.kind === "txn"
-        ? refuseForm(operation, operationsMax - operations, depth + 1)
+        ? refuseForm(operation, nestedMax, depth + 1)
         : refuseOperation(operation);
     if (fault !== null) return fault;
   }

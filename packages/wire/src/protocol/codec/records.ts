@@ -43,6 +43,10 @@ export function asWordAt<T extends string>(words: readonly T[]): Check<T> {
   };
 }
 
+export const asLeaseIdOrNull: Check<LeaseId | null> = orNull(asLeaseId);
+const asSortOrder = asWordAt(SORT_ORDERS);
+const asSortTarget = asWordAt(SORT_TARGETS);
+
 /** A record is an array: key, createRevision, modRevision, version, value, lease|nil. */
 export function recordFields(record: KeyRecord): unknown[] {
   const { key, createRevision, modRevision, version, value, lease } = record;
@@ -57,7 +61,7 @@ export function asRecord(value: unknown, field: string): KeyRecord {
     modRevision: asInteger(fields[2], `${field}.modRevision`),
     version: asInteger(fields[3], `${field}.version`),
     value: asBytes(fields[4], `${field}.value`),
-    lease: orNull(asLeaseId)(fields[5], `${field}.lease`),
+    lease: asLeaseIdOrNull(fields[5], `${field}.lease`),
   };
 }
 
@@ -134,11 +138,12 @@ export function selectionFields(selection: RangeSelection): unknown[] {
 /** The selection whose fields begin at `at`. */
 export function selectionAt(fields: t.Fields, at: number, field: string): RangeSelection {
   return {
-    ...asKeyRange(fields[at], fields[at + 1], field),
+    key: asBytes(fields[at], `${field}.key`),
+    rangeEnd: asBytes(fields[at + 1], `${field}.rangeEnd`),
     revision: asInteger(fields[at + 2], `${field}.revision`),
     limit: asInteger(fields[at + 3], `${field}.limit`),
-    sortOrder: asWordAt(SORT_ORDERS)(fields[at + 4], `${field}.sortOrder`),
-    sortTarget: asWordAt(SORT_TARGETS)(fields[at + 5], `${field}.sortTarget`),
+    sortOrder: asSortOrder(fields[at + 4], `${field}.sortOrder`),
+    sortTarget: asSortTarget(fields[at + 5], `${field}.sortTarget`),
     keysOnly: asBoolean(fields[at + 6], `${field}.keysOnly`),
     countOnly: asBoolean(fields[at + 7], `${field}.countOnly`),
     minModRevision: asInteger(fields[at + 8], `${field}.minModRevision`),

@@ -12,13 +12,12 @@
 import { transactionDepth, transactionFrameValues } from "../limit-table.ts";
 import type {
   Compare,
-  KeyRange,
   Operation,
   OperationAnswer,
   Transaction,
   TransactionAnswer,
 } from "../store.ts";
-import { COMPARE_RESULTS } from "../store.ts";
+import { COMPARE_RESULTS, rangeOperation } from "../store.ts";
 import { asBoolean, asBytes, asInteger, badField, orNull } from "./checks.ts";
 import type { Fields } from "./schema.ts";
 import { unpackFields } from "./body-reader.ts";
@@ -26,7 +25,7 @@ import { packView } from "./body-writer.ts";
 import { asFields } from "./checks.ts";
 import {
   asKeyRange,
-  asLeaseId,
+  asLeaseIdOrNull,
   asRecord,
   asRecords,
   asWordAt,
@@ -41,6 +40,8 @@ const RANGE = 1;
 const DELETE_RANGE = 2;
 const TXN = 3;
 const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"] as const;
+const asCompareTarget = asWordAt(COMPARE_TARGETS);
+const asCompareResult = asWordAt(COMPARE_RESULTS);
 /** A transaction that is nested deeper would exceed the limit on operations anyway. */
 export const NESTED_MAX: number = transactionDepth.value + 2;
 
@@ -54,8 +55,13 @@ export function transactionFields(transaction: Transaction): unknown[][] {
 function addTransaction(steps: unknown[][], { compare, success, failure }: Transaction): void {
   steps.push([TXN, compare.length, success.length, failure.length]);
   for (const { target, result, key, rangeEnd, operand } of compare) {
-    const head = [COMPARE_TARGETS.indexOf(target), COMPARE_RESULTS.indexOf(result)];
-    steps.push([...head, key, rangeEnd, operand]);
+    steps.push([
+      COMPARE_TARGETS.indexOf(target),
+      COMPARE_RESULTS.indexOf(result),
+      key,
+      rangeEnd,
+      operand,
+    ]);
   }
   for (const operation of success) addOperation(steps, operation);
   for (const operation of failure) addOperation(steps, operation);
@@ -117,29 +123,31 @@ export function asTransaction(value: unknown, field: string): Transaction {
   return transaction;
 }
 
-function readTransaction(steps: Steps, [kind, ...counts]: Fields, depth: number): Transaction {
-  if (kind !== TXN || depth > NESTED_MAX) throw badField(steps.field, "a transaction");
+function readTransaction(steps: Steps, fields: Fields, depth: number): Transaction {
+  if (fields[0] !== TXN || depth > NESTED_MAX) throw badField(steps.field, "a transaction");
   const operation = (): Operation => readOperation(steps, depth);
   return {
-    compare: steps.repeat(counts[0], () => readCompare(steps)),
-    success: steps.repeat(counts[1], operation),
-    failure: steps.repeat(counts[2], operation),
+    compare: steps.repeat(fields[1], () => readCompare(steps)),
+    success: steps.repeat(fields[2], operation),
+    failure: steps.repeat(fields[3], operation),
   };
 }
 
 function readCompare(steps: Steps): Compare {
   const { field } = steps;
   const fields = steps.take();
-  const target = asWordAt(COMPARE_TARGETS)(fields[0], `${field}.target`);
-  const result = asWordAt(COMPARE_RESULTS)(fields[1], `${field}.result`);
-  const range: KeyRange = asKeyRange(fields[2], fields[3], field);
+  const target = asCompareTarget(fields[0], `${field}.target`);
+  const result = asCompareResult(fields[1], `${field}.result`);
+  const { key, rangeEnd } = asKeyRange(fields[2], fields[3], field);
   const operand = fields[4];
   const where = `${field}.operand`;
-  if (target === "value") return { ...range, result, target, operand: asBytes(operand, where) };
-  if (target === "lease") {
-    return { ...range, result, target, operand: orNull(asLeaseId)(operand, where) };
+  if (target === "value") {
+    return { key, rangeEnd, result, target, operand: asBytes(operand, where) };
   }
-  return { ...range, result, target, operand: asInteger(operand, where) };
+  if (target === "lease") {
+    return { key, rangeEnd, result, target, operand: asLeaseIdOrNull(operand, where) };
+  }
+  return { key, rangeEnd, result, target, operand: asInteger(operand, where) };
 }
 
 function readOperation(steps: Steps, depth: number): Operation {
@@ -151,16 +159,17 @@ function readOperation(steps: Steps, depth: number): Operation {
         kind: "put",
         key: asBytes(fields[1], `${field}.key`),
         value: asBytes(fields[2], `${field}.value`),
-        lease: orNull(asLeaseId)(fields[3], `${field}.lease`),
+        lease: asLeaseIdOrNull(fields[3], `${field}.lease`),
         ignoreValue: asBoolean(fields[4], `${field}.ignoreValue`),
         ignoreLease: asBoolean(fields[5], `${field}.ignoreLease`),
         prevKv: asBoolean(fields[6], `${field}.prevKv`),
       };
     case RANGE:
-      return { kind: "range", ...selectionAt(fields, 1, field) };
+      return rangeOperation(selectionAt(fields, 1, field));
     case DELETE_RANGE: {
       const prevKv = asBoolean(fields[3], `${field}.prevKv`);
-      return { kind: "deleteRange", ...asKeyRange(fields[1], fields[2], field), prevKv };
+      const { key, rangeEnd } = asKeyRange(fields[1], fields[2], field);
+      return { kind: "deleteRange", key, rangeEnd, prevKv };
     }
     case TXN:
       return { kind: "txn", ...readTransaction(steps, fields, depth + 1) };

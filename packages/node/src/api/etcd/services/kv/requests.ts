@@ -8,7 +8,7 @@ import type {
   RangeSelection,
   Transaction,
 } from "@quorate/wire";
-import { LIMITS, withLegalBounds } from "@quorate/wire";
+import { LIMITS, rangeOperation, withLegalBounds } from "@quorate/wire";
 import * as etcd from "@quorate/wire/etcd";
 import { hasFilter } from "../../../../kv/mvcc/range-reader.ts";
 import { valuesIn } from "../../../../kv/transaction/transaction-size.ts";
@@ -135,8 +135,8 @@ function operationOf(operation: etcd.RequestOp, operationsMax: number): Operatio
   const { requestPut, requestRange, requestDeleteRange, requestTxn } = operation;
   if (requestPut !== null) return putOf(requestPut);
   if (requestRange !== null) {
-    const revision = requestRange.revision < 0 ? NEVER : requestRange.revision;
-    return { kind: "range", ...selectionOf(requestRange), revision };
+    const step = rangeOperation(selectionOf(requestRange));
+    return requestRange.revision < 0 ? { ...step, revision: NEVER } : step;
   }
   if (requestDeleteRange !== null) return deleteOf(requestDeleteRange);
   if (requestTxn !== null) return { kind: "txn", ...nestedOf(requestTxn, operationsMax) };
