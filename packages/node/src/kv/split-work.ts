@@ -7,6 +7,7 @@ import { hasFeature } from "./primitives/features.ts";
 import type { KvState } from "./state/kv-state.ts";
 import type { Lease } from "./state/lease-table.ts";
 import { type PreparedTransaction, startOf } from "./store-change.ts";
+import { isConditionalWrite } from "./transaction/conditional-write.ts";
 import { TransactionRun } from "./transaction/transaction-run.ts";
 
 const PART_WORK = TURN_WORK / 4;
@@ -57,7 +58,7 @@ export class SplitWork {
     }
     const state = this.#state;
     if (mayWriteMany(data)) {
-      if (this.#prepared?.entry !== entry) this.#prepared = this.#begin(entry);
+      if (this.#prepared?.entry !== entry) this.#prepared = this.#begin(entry, partWork);
       if (this.#prepared.run?.advance(partWork) === true) return true;
       return this.#stage(this.#prepared, partWork) || state.advance(partWork);
     }
@@ -99,10 +100,12 @@ export class SplitWork {
   }
 
   /** The run is dropped if applying the entry finds that its sender or its session forbids it. */
-  #begin(entry: LogEntry): Prepared {
+  #begin(entry: LogEntry, partWork: number): Prepared {
     const state = this.#state;
     const command = decodeCommand(entry.data);
     if (command.kind !== "txn" || !hasFeature(state, "mvcc")) return { entry, command, run: null };
+    const fitsOnePart = WRITE_WORK <= partWork && isConditionalWrite(command.transaction);
+    if (fitsOnePart) return { entry, command, run: null };
     const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
     const start = startOf(state, command.session, timeMs);
     if (start === null) return { entry, command, run: null };

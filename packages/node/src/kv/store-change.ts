@@ -12,6 +12,7 @@ import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.
 import type { KvState } from "./state/kv-state.ts";
 import { tooManyLeases } from "./state/lease-table.ts";
 import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
+import { applyConditionalWrite } from "./transaction/conditional-write.ts";
 import { type RunStart, TransactionRun } from "./transaction/transaction-run.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
@@ -171,7 +172,10 @@ function transact(
   at: EntryId,
 ): Changed | StoreRefusal {
   const start = { revision: state.revision, clusterTimeMs: state.clusterTimeMs, isRepeat: false };
-  const outcome = runOf(state, command, start).finish();
+  // A prepared run may have staged its writes.
+  const direct =
+    command.run === undefined ? applyConditionalWrite(state, command.transaction) : null;
+  const outcome = direct ?? runOf(state, command, start).finish();
   if ("code" in outcome) return outcome;
   const { hasChanged, answer } = outcome;
   if (hasChanged) state.revision += 1;

@@ -10,6 +10,7 @@ import type { RequestLimits, StoreView } from "./request-parts.ts";
 import { NODE_LIMITS, RequestParts } from "./request-parts.ts";
 import type { StoreRequestType } from "./store-requests.ts";
 import { STORE_REQUESTS, STORE_WEIGHTS } from "./store-requests.ts";
+import { drawConditionalWrite } from "./transactions.ts";
 
 export type StoreRequest = RequestOf<StoreRequestType>;
 
@@ -19,6 +20,8 @@ export interface GeneratorOptions {
   readonly keyCount: number;
   /** Default: the limits of a node. */
   readonly limits?: Partial<RequestLimits>;
+  /** Most requests are then small transactions on one key. */
+  readonly favorsConditionalWrites?: boolean;
 }
 
 const STORE_TYPES = Object.keys(STORE_REQUESTS) as StoreRequestType[];
@@ -35,11 +38,14 @@ export class RequestGenerator {
   readonly #parts: RequestParts;
   readonly #sessions: KnownSessions;
   readonly #weights = { ...STORE_WEIGHTS };
+  readonly #favorsConditionalWrites: boolean;
   /** Recent writes that have a session. */
   #retriable: StoreRequest[] = [];
   #requestId = 0;
 
-  constructor(random: SeededRandom, { store, keyCount, limits }: GeneratorOptions) {
+  constructor(random: SeededRandom, options: GeneratorOptions) {
+    const { store, keyCount, limits, favorsConditionalWrites = false } = options;
+    this.#favorsConditionalWrites = favorsConditionalWrites;
     this.#random = random;
     this.#parts = new RequestParts(random, store, keyCount, { ...NODE_LIMITS, ...limits });
     this.#sessions = new KnownSessions(random);
@@ -52,7 +58,10 @@ export class RequestGenerator {
     if (this.#retriable.length > 0 && this.#random.chance(0.08)) {
       return { ...this.#random.pick(this.#retriable), requestId: ++this.#requestId };
     }
-    const request = this.oneOf(STORE_TYPES);
+    const isConditional = this.#favorsConditionalWrites && this.#random.chance(0.6);
+    const request = isConditional
+      ? { ...this.oneOf(["Txn"]), transaction: drawConditionalWrite(this.#parts) }
+      : this.oneOf(STORE_TYPES);
     if ("session" in request && request.session !== null) {
       this.#retriable = [...this.#retriable.slice(1 - RETRIED_MAX), request];
     }

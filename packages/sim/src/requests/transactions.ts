@@ -23,6 +23,23 @@ export function drawTransaction(parts: RequestParts): Transaction {
   return transaction;
 }
 
+/** Usually a transaction that the store applies directly, and otherwise one that it just cannot. */
+export function drawConditionalWrite(parts: RequestParts): Transaction {
+  const { random } = parts;
+  const compare = random.chance(0.2) ? [] : [drawCompare(parts)];
+  const oneKey = { key: compare[0]?.key ?? parts.key(), rangeEnd: NO_BYTES };
+  const step = (): Operation => {
+    const drawn = drawOperation(parts, 1);
+    return random.chance(0.8) ? { ...drawn, ...oneKey } : drawn;
+  };
+  const count: Operation = { kind: "range", ...parts.selection(), ...oneKey, countOnly: true };
+  const branch = (): Operation[] => {
+    if (random.chance(0.7)) return [step()];
+    return random.pick([[], [count, step()], [step(), step()]]);
+  };
+  return { compare, success: branch(), failure: branch() };
+}
+
 /** Among many keys, independent steps would rarely meet. */
 function onOneKey(parts: RequestParts): Transaction {
   const { random } = parts;

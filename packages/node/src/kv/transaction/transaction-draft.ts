@@ -137,7 +137,6 @@ export class TransactionDraft implements SizedSource {
 
   /** Writes the draft to the store as the next revision. */
   *commit(): Steps {
-    const store = this.#store;
     const revision = this.#base.revision + 1;
     let sub = 0;
     for (const write of this.#writes) {
@@ -150,12 +149,7 @@ export class TransactionDraft implements SizedSource {
         });
         continue;
       }
-      const { key, ignoreValue, ignoreLease } = write.operation;
-      const before = ignoreValue || ignoreLease ? store.find(key) : NONE;
-      let { value, lease } = write.operation;
-      if (ignoreValue && before !== NONE) value = store.valueOf(before);
-      if (ignoreLease && before !== NONE) lease = leaseIdOf(store.fieldsOf(before));
-      this.#state.put(key, value, { revision, sub: sub++, lease });
+      commitPut(this.#state, write.operation, { revision, sub: sub++ });
     }
   }
 
@@ -229,4 +223,15 @@ export class TransactionDraft implements SizedSource {
   #countBelow(key: Uint8Array): number {
     return countWhile(this.#index, (record) => compareBytes(this.keyOf(record), key) < 0);
   }
+}
+
+/** Writes a put to the store, with the value or lease that it keeps. */
+export function commitPut(state: KvState, put: PutOperation, { revision, sub }: Moment): void {
+  const store = state.versions;
+  const { key, ignoreValue, ignoreLease } = put;
+  const before = ignoreValue || ignoreLease ? store.find(key) : NONE;
+  let { value, lease } = put;
+  if (ignoreValue && before !== NONE) value = store.valueOf(before);
+  if (ignoreLease && before !== NONE) lease = leaseIdOf(store.fieldsOf(before));
+  state.put(key, value, { revision, sub, lease });
 }

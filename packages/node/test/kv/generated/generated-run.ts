@@ -29,6 +29,7 @@ export interface RunOptions {
   readonly indexStep?: number;
   /** Leaves out the commands for an application. */
   readonly isStoreOnly?: boolean;
+  readonly favorsConditionalWrites?: boolean;
 }
 
 const READS: ReadonlySet<StoreRequest["type"]> = new Set([
@@ -51,6 +52,7 @@ export function generateRun(random: SeededRandom, options: RunOptions): Generate
     store: viewOfStore(leader.node.store),
     keyCount: random.pick([1, 2, 4, 12]),
     limits: { valueBytes, operations: random.pick([24, 24, 24, 128]) },
+    favorsConditionalWrites: options.favorsConditionalWrites ?? false,
   });
   const replies: ClientReply[] = [];
   const onReply = (reply: ClientReply): void => {

@@ -1,0 +1,92 @@
+/*
+ * "If this key is unchanged, put or delete it, else read it" is nearly every transaction of Kubernetes,
+ * `update` and locks. It is too small to reach a limit on cost, and no step follows its write, so it needs
+ * no plan, draft or pause. The result must be exactly that of a `TransactionRun`, which older members use.
+ */
+import type { Operation, OperationAnswer, PutOperation, Transaction } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+import { isOneKey } from "../mvcc/key-range.ts";
+import { isSelected } from "../mvcc/range-reader.ts";
+import { satisfies } from "../mvcc/transaction-compare.ts";
+import { NONE } from "../mvcc/version-table.ts";
+import type { KvState } from "../state/kv-state.ts";
+import { refuseTransaction } from "./transaction-check.ts";
+import { commitPut } from "./transaction-draft.ts";
+import type { TransactionOutcome } from "./transaction-run.ts";
+
+type Step = Exclude<Operation, { kind: "txn" }>;
+
+interface ConditionalWrite extends Transaction {
+  readonly success: readonly Step[];
+  readonly failure: readonly Step[];
+}
+
+/** At most one condition, and in each branch at most one step after a count. Each is on one key. */
+export function isConditionalWrite(transaction: Transaction): transaction is ConditionalWrite {
+  const { compare, success, failure } = transaction;
+  return compare.length <= 1 && compare.every(isOneKey) && isShort(success) && isShort(failure);
+}
+
+/** The client counts a key before it puts it with a lease, to learn whether it is new. */
+function isShort(steps: readonly Operation[]): boolean {
+  const first = steps[0];
+  const hasCount = first?.kind === "range" && first.countOnly;
+  return steps.length <= (hasCount ? 2 : 1) && steps.every(isOnCurrentKey);
+}
+
+function isOnCurrentKey(step: Operation): boolean {
+  if (step.kind === "range") return isOneKey(step) && step.revision === 0;
+  return step.kind === "put" || (step.kind === "deleteRange" && isOneKey(step));
+}
+
+/**
+ * Returns null, and changes nothing, if the transaction has another shape or might be refused. The
+ * caller increments the revision.
+ */
+export function applyConditionalWrite(
+  state: KvState,
+  transaction: Transaction,
+): TransactionOutcome | null {
+  if (!isConditionalWrite(transaction) || refuseTransaction(transaction) !== null) return null;
+  const { versions } = state;
+  const compare = transaction.compare[0];
+  const succeeded =
+    compare === undefined || satisfies(compare, versions, versions.find(compare.key));
+  const responses: OperationAnswer[] = [];
+  let hasChanged = false;
+  for (const step of succeeded ? transaction.success : transaction.failure) {
+    if (step.kind === "put" && mayBeRefused(state, step)) return null;
+    const response = applyStep(state, step);
+    hasChanged = response.kind === "deleteRange" ? response.deleted > 0 : response.kind === "put";
+    responses.push(response);
+  }
+  return { hasChanged, answer: { succeeded, responses } };
+}
+
+function mayBeRefused({ versions, leases, clusterTimeMs }: KvState, put: PutOperation): boolean {
+  const { key, lease, ignoreValue, ignoreLease } = put;
+  if ((ignoreValue || ignoreLease) && versions.find(key) === NONE) return true;
+  if (lease === null) return false;
+  return (
+    !leases.isAlive(lease, clusterTimeMs) || leases.keysOf(lease).size >= LIMITS.leaseKeys.value
+  );
+}
+
+function applyStep(state: KvState, step: Step): OperationAnswer {
+  const { versions } = state;
+  const found = step.kind === "put" && !step.prevKv ? NONE : versions.find(step.key);
+  const exists = found !== NONE;
+  if (step.kind === "range") {
+    const isWanted = exists && !step.countOnly && isSelected(versions, step, found);
+    const kvs = isWanted ? [versions.recordOf(found, !step.keysOnly)] : [];
+    return { kind: "range", kvs, count: exists ? 1 : 0, more: false };
+  }
+  const prevKv = exists && step.prevKv ? versions.recordOf(found) : null;
+  const moment = { revision: state.revision + 1, sub: 0 };
+  if (step.kind === "put") {
+    commitPut(state, step, moment);
+    return { kind: "put", prevKv };
+  }
+  if (exists) state.delete(found, moment);
+  return { kind: "deleteRange", deleted: exists ? 1 : 0, prevKvs: prevKv === null ? [] : [prevKv] };
+}
