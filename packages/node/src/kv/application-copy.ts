@@ -12,7 +12,7 @@ export async function saveCopy(application: AnyApplication, clock: Clock): Promi
   try {
     for (const save = hosted.save(); !save.isEnded;) {
       await save.fill(clock);
-      for (let chunk; (chunk = save.take()) !== null;) chunks.push(chunk);
+      for (let chunk; (chunk = save.take()) !== null;) chunks.push(chunk.slice());
     }
     return chunks;
   } finally {

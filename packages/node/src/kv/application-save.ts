@@ -25,6 +25,9 @@ export class ApplicationSave implements SavedChunks {
   readonly #iterator: ChunkIterator;
   readonly #host: SaveHost;
   readonly #queue: Uint8Array[] = [];
+  /** Reused for every batch, or a large state would leave its own size in garbage. */
+  #batch: Uint8Array = new Uint8Array(0);
+  #batchBytes = 0;
   #sizeBytes = 0;
   #stage: "open" | "complete" | "failed" | "released" = "open";
   #pulling: Promise<void>;
@@ -79,6 +82,10 @@ export class ApplicationSave implements SavedChunks {
   }
 
   async #pullBatch(clock: Clock): Promise<void> {
+    if (this.#batchBytes > this.#batch.length) {
+      this.#batch = new Uint8Array(2 * Math.min(this.#batchBytes, BATCH_BYTES));
+    }
+    this.#batchBytes = 0;
     const slice = new TimeSlice(clock);
     const [endBytes, endMs] = [this.#sizeBytes + BATCH_BYTES, clock.nowMs() + BATCH_MS];
     await this.#pulling;
@@ -115,6 +122,14 @@ export class ApplicationSave implements SavedChunks {
     }
     if (!types.isUint8Array(value)) throw new TypeError("each chunk must be a Uint8Array");
     this.#sizeBytes += value.length;
-    if (value.length > 0) this.#queue.push(new Uint8Array(value));
+    if (value.length > 0) this.#queue.push(this.#copy(value));
+  }
+
+  #copy(chunk: Uint8Array): Uint8Array {
+    const at = this.#batchBytes;
+    this.#batchBytes += chunk.length;
+    if (this.#batchBytes > this.#batch.length) return new Uint8Array(chunk);
+    this.#batch.set(chunk, at);
+    return this.#batch.subarray(at, this.#batchBytes);
   }
 }

@@ -54,6 +54,18 @@ test("streaming: overlapping saves each keep their moment and their chunks, in b
   }
 });
 
+test("streaming: chunks of any size survive the reuse of a save's buffer", async () => {
+  const lines = Array.from({ length: 40 }, (_, at) =>
+    `${at % 10}`.repeat(at === 20 ? 1_200_000 : 1 + ((at * 79_193) % 250_000)),
+  );
+  const copy = new Lines();
+  const stream = await drain(storeOf(new Lines(lines)).machine.view(), 128 * 1024);
+  await loadInto(new KvStateMachine(copy), stream);
+  // It keeps all chunks, and loads them again.
+  await borrowApplication(copy, systemClock, () => Promise.resolve());
+  assert.ok(copy.lines.join() === lines.join());
+});
+
 test("streaming: it exchanges snapshots with an application that uses one buffer", async () => {
   let kept = bytes("");
   const { machine } = storeOf({

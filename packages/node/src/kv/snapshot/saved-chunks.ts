@@ -2,7 +2,7 @@ import type { Clock } from "../../ports/clock.ts";
 
 /** An application's state at one index, as a queue of chunks. None is empty. */
 export interface SavedChunks {
-  /** Removes the next chunk. Null if it is not ready, or at the end. */
+  /** Removes the next chunk, which is valid until `fill`. Null if it is not ready, or at the end. */
   take(): Uint8Array | null;
   /** Whether all have been taken. */
   readonly isEnded: boolean;
