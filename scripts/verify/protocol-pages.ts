@@ -123,7 +123,9 @@ function nameOf(key: string, field: Field<unknown>): string {
 
 /** Gives a default only if it is not the usual one, which the page explains under "Values". */
 function typeOf(field: Field<unknown>): string {
-  if (!("absent" in field) || field.absent === undefined) return field.label;
+  if (!("absent" in field)) return field.label;
+  // A missing number without a default, such as a disk's free bytes, is not 0.
+  if (field.absent === undefined) return field.label.replace(/^integer$/u, "$&; absent: not set");
   const absent = JSON.stringify(field.absent);
   const usual = field.label.endsWith(" or nil") ? ["null"] : ["0", "false", "[]", '""'];
   return usual.includes(absent) ? field.label : `${field.label}; absent: ${absent}`;
