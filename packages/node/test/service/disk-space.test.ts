@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { combineObservers } from "../../src/reports/observers.ts";
+import { DiskSpace } from "../../src/service/disk/disk-space.ts";
 import type { Volume } from "../../src/storage/volume.ts";
 import { testNode } from "../server/test-node.ts";
 import { bytes, Leader } from "./housekeeping-leader.ts";
@@ -28,7 +30,7 @@ function spaceOf(freeMib: number) {
   };
   space.start();
   leader.clock.pass(3000);
-  return { leader, space, seen, disk };
+  return { leader, node, space, seen, disk };
 }
 
 test("DiskSpace: frees space before the disk is short, once, and begins no snapshot that cannot fit", () => {
@@ -83,4 +85,19 @@ test("DiskSpace: a leader's snapshot that does not fit makes the disk short", ()
   const { space } = spaceOf(100);
   assert.deepEqual([space.tryReceive(200 * MIB), space.isShort], [false, true]);
   assert.deepEqual([space.tryReceive(20 * MIB), space.isShort], [true, false]);
+});
+
+test("DiskSpace: a short follower gets a snapshot if the first entry after a start shrinks the store", () => {
+  const { leader, node, seen } = spaceOf(500);
+  leader.put("large", "x".repeat(MIB));
+  leader.put("large", "");
+  const { revision } = leader.do({ kind: "delete", key: bytes("large") });
+  const space = new DiskSpace(node, { hasShortFollower: () => true, onMeasured: () => undefined });
+  const observer = combineObservers([space]);
+  observer.onStep(node.driver.view(), node.driver.view());
+  leader.do({ kind: "maintain", compactRevision: revision, check: null });
+  observer.onApplied({ index: 1, term: 1, kind: "command", data: bytes("") }, null);
+  space.start();
+  leader.clock.pass(500);
+  assert.equal(seen.snapshots, 1);
 });

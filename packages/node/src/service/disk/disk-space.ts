@@ -120,8 +120,12 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     this.#replaceableBytes = Infinity;
   }
 
-  onApplied({ data }: LogEntry): void {
+  /** Not after each entry, because the first one after a loaded snapshot may shrink the store. */
+  onStep(): void {
     this.#peakBytes = Math.max(this.#peakBytes, this.#size.bytes);
+  }
+
+  onApplied({ data }: LogEntry): void {
     this.#replaceableBytes += data.length + ROW_BYTES;
   }
 
