@@ -24,7 +24,7 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   if (damage.length === 0) printer.line(`✓ ${location} is an intact archive.`);
   for (const { folder, isReplaced, spans, problems } of lineages) {
     const row = (name: string, text: string): void => printer.line(`  ${name.padEnd(12)} ${text}`);
-    row("history", `${pathIn(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`);
+    row("lineage", `${pathIn(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`);
     for (const span of spans) row("restorable", spanText(span));
     for (const problem of problems) {
       if (problem.isGap === true) row("gap", problem.what);
