@@ -108,7 +108,8 @@ function readArguments(): BenchOptions | FollowerOptions | null {
     if (against.length > 0 || secure || values["etcd-api"] || tables || json !== undefined) {
       throw new UsageError("--follower takes only workloads, --rounds and --base-port");
     }
-    const rounds = wholeNumber("rounds", values.rounds ?? "4", 3);
+    const rounds = wholeNumber("rounds", values.rounds ?? "4", 4);
+    if (rounds % 2 === 1) throw new UsageError("--follower swaps sides, so --rounds must be even");
     return { ...followerOptions(values.follower, positionals), ours: ROOT, basePort, rounds };
   }
   if (values.secure && values["etcd-api"]) throw new UsageError("choose --secure or --etcd-api");
