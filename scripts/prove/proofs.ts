@@ -62,18 +62,18 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "simulate",
     what: "1,000 simulated clusters under every fault; all invariants after every event",
-    whole: { minutes: 3.5, command: ["simulate.ts", "--seeds", "1000"] },
+    whole: { minutes: 12, command: ["simulate.ts", "--seeds", "1000"] },
     part: (seed) => ({
-      minutes: 1,
+      minutes: 2.5,
       command: ["simulate.ts", "--seeds", "200", "--from", seed],
     }),
   },
   {
     name: "applications",
     what: "simulated programs keep their watches and locks while clusters are rebuilt and restored",
-    whole: { minutes: 15, command: ["simulate.ts", "--applications", "--seeds", "300"] },
+    whole: { minutes: 45, command: ["simulate.ts", "--applications", "--seeds", "300"] },
     part: (seed) => ({
-      minutes: 1.5,
+      minutes: 5,
       command: ["simulate.ts", "--applications", "--seeds", "30", "--from", seed],
     }),
   },
@@ -156,7 +156,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "bugs",
     what: "the simulator and the fuzzer find bugs that are planted in the product",
-    whole: { minutes: 10, command: ["test.ts", "--long", "/proof/"] },
+    whole: { minutes: 18, command: ["test.ts", "--long", "/proof/"] },
     part: (seed) => ({ minutes: 0.5, command: ["test.ts", "--long", pick(BUGS, seed)] }),
   },
   {
