@@ -108,8 +108,7 @@ function readArguments(): BenchOptions | FollowerOptions | null {
     if (against.length > 0 || secure || values["etcd-api"] || tables || json !== undefined) {
       throw new UsageError("--follower takes only workloads, --rounds and --base-port");
     }
-    const rounds = wholeNumber("rounds", values.rounds ?? "4", 4);
-    if (rounds % 2 === 1) throw new UsageError("--follower swaps sides, so --rounds must be even");
+    const rounds = followerRounds(values.rounds);
     return { ...followerOptions(values.follower, positionals), ours: ROOT, basePort, rounds };
   }
   if (values.secure && values["etcd-api"]) throw new UsageError("choose --secure or --etcd-api");
@@ -129,6 +128,12 @@ function readArguments(): BenchOptions | FollowerOptions | null {
     printsTables: values.tables,
     file: values.json ?? null,
   };
+}
+
+function followerRounds(given = "4"): number {
+  const rounds = wholeNumber("rounds", given, 4);
+  if (rounds % 2 === 1) throw new UsageError("--follower swaps sides, so --rounds must be even");
+  return rounds;
 }
 
 function followerOptions(
