@@ -20,11 +20,15 @@ const WRITE_EVERY_MS = 10;
 const PREFIX = "shop/";
 
 const RELEASES = [
-  { release: "11e7bc09", held: 7 },
-  { release: "e4499008", held: 9 },
+  {
+    release: "11e7bc09",
+    held: 7,
+    refusal: /n2 runs an older version\n.*n3 runs an older version/u,
+  },
+  { release: "e4499008", held: 9, refusal: /run the new version: first upgrade n2, n3/u },
 ] as const;
 
-for (const { release, held } of RELEASES) {
+for (const { release, held, refusal } of RELEASES) {
   testWith(
     release,
     "a secure cluster is upgraded under load, rolled back, upgraded again and finished",
@@ -51,7 +55,7 @@ for (const { release, held } of RELEASES) {
       await eventually("a refusal that names the old members", async () => {
         const { code, stderr } = await site.run("finish-upgrade", "-y");
         assert.notEqual(code, 0);
-        return /n2 runs an older version\n.*n3 runs an older version/u.exec(stderr);
+        return refusal.exec(stderr);
       });
       for (const node of [n2, n3]) await restart(node, QUORATED);
       await site.shows(
