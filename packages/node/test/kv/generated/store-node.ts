@@ -139,7 +139,11 @@ export class StoreNode {
     reply(watch.created);
     while (watch.standing() === "behind") {
       const message = watch.next();
-      if (message === null) continue;
+      if (message === null) {
+        // A hub that has spent its turn's work sends nothing until the event loop runs.
+        this.clock.pass(0);
+        continue;
+      }
       assert.ok("type" in message, "an accepted watch was cancelled without a compaction");
       reply(message);
     }
