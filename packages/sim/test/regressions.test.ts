@@ -220,6 +220,20 @@ const REGRESSIONS: readonly {
     // The scenario's own: it gave every transfer the same time, whatever the size of state and pieces.
     was: "a snapshot of a megabyte that is sent in pieces of 40 bytes",
   },
+  {
+    seed: 1553916169,
+    overrides: {},
+    has: LATER_HABITS,
+    isOfSimulator: true,
+    was: "a deaf former leader with the fastest clock, without pre-votes",
+  },
+  {
+    seed: 1553916327,
+    overrides: {},
+    has: LATER_HABITS,
+    isOfSimulator: true,
+    was: "a removed server that campaigns during a leadership transfer, without pre-votes",
+  },
 ];
 
 const MESSAGES: PlanOverrides = { fabric: "messages" };

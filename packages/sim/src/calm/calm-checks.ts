@@ -1,6 +1,6 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
-import { hasQuorum, isVoter } from "@quorate/node/internal/raft/index";
+import { allMembers, hasQuorum, isVoter } from "@quorate/node/internal/raft/index";
 import { dueBytes } from "@quorate/node/internal/driver/snapshot-taker";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
@@ -195,6 +195,13 @@ export async function handOver(
   );
   if (targets.length === 0) return;
   const target = random.pick(targets);
+  // Without pre-votes, a removed server's term grows, and only a server that hears a leader ignores
+  // it (Diss. §4.2.3). Nobody does during the target's election.
+  const members = allMembers(before.configuration);
+  const disruptive = cluster.nodes.filter(
+    ({ id }) => plan.raft.plainElections === true && !members.includes(id),
+  );
+  cluster.block(disruptive, cluster.nodes);
   cluster.trace.record("hand over", leader.id, target.id);
   leader.transferLeadership(target.id, () => {});
   const electionUs = plan.raft.electionTicks * plan.tickIntervalMs * 1000;
@@ -207,6 +214,7 @@ export async function handOver(
       `${leader.id} was asked to transfer leadership, but ${target.id} does not lead the next ` +
       "term",
   );
+  cluster.unblock(disruptive, cluster.nodes);
   cluster.coverage.add("leadershipHandedOver");
 }
 
@@ -214,12 +222,19 @@ export async function handOver(
  * Liveness under a one-way partition (Diss. §6.2): a leader that can send but not receive must step
  * down. Otherwise its followers would never elect another, and nothing would be committed.
  */
-export async function deafen(cluster: SimCluster): Promise<void> {
+export async function deafen(cluster: SimCluster, plan: SimulationPlan): Promise<void> {
   const deaf = cluster.leader();
   const before = deaf?.view() ?? null;
   if (deaf === null || before === null) return;
   if (!hasQuorum(before.configuration, (id) => id !== deaf.id)) return;
   const others = cluster.nodes.filter((node) => node !== deaf);
+  // Without pre-votes, it campaigns forever, and each vote for it resets the voter's timer
+  // (Raft Fig. 2). So some other voter must be able to time out first.
+  const hasRival = others.some(
+    ({ id, settings }) =>
+      isVoter(before.configuration, id) && settings.clockRate >= deaf.settings.clockRate,
+  );
+  if (plan.raft.plainElections === true && !hasRival) return;
   cluster.trace.record("deafen", deaf.id, 0);
   cluster.block(others, [deaf]);
   const isReplaced = await cluster.runUntil(() => {

@@ -208,7 +208,7 @@ async function run(
   await disturb(cluster, plan, random.fork("disturb"));
   if (cluster.scheduler.nowUs - agreedUs > DEPARTURE_LIMIT_US) checkDeparted(cluster);
   await handOver(cluster, plan, random.fork("hand over"));
-  await deafen(cluster);
+  await deafen(cluster, plan);
   if (plan.faults.has("diskStall")) await stallLeader(cluster);
   await hiccup(cluster, plan, random.fork("hiccup"));
   await exerciseMembers(cluster, plan, random.fork("members"));
