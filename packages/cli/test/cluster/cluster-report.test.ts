@@ -13,6 +13,7 @@ import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import { describeHealth } from "../../src/cluster/reports/cluster-wording.ts";
 import { describeMissing, repairCommands } from "../../src/cluster/health/missing-nodes.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
+import { reportFields } from "../../src/cluster/reports/status-table.ts";
 import { admissionOf, isRemoved } from "../../src/cluster/health/members.ts";
 import { cutFrom, replied, statusOf } from "../dash/synthetic.ts";
 
@@ -61,6 +62,14 @@ test("report: three level nodes under one leader are healthy, and one loss is sa
     sign: "✓",
     text: "healthy: leader n1, term 2. 3/3 up; one more loss is safe.",
   });
+});
+
+test("report: the leader is shown with its own term, and JSON has the highest", () => {
+  const candidate = answered("n3", { role: "candidate", currentTerm: 9, leaderId: null });
+  const report = reportCluster([LEADER, answered("n2"), candidate]);
+  assert.match(describeHealth(report).text, /leader n1, term 2\./);
+  assert.equal(reportFields(report)["term"], "9");
+  assert.equal(reportCluster([mute("n1", "down"), answered("n2"), candidate]).term, 9);
 });
 
 test("report: a member that is behind is healthy, but not settled", () => {

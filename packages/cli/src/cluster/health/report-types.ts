@@ -64,8 +64,10 @@ export interface ClusterReport {
    * majority does not count.
    */
   readonly leader: NodeReport | null;
-  /** The highest term that any node reports. */
+  /** The leader's term or, without a leader, the highest. */
   readonly term: Term | null;
+  /** Without pre-votes, a voter that is cut off raises this above the leader's term. */
+  readonly highestTerm: Term | null;
   /** The number of voters, how many of them reply, and the size of a majority (Raft §5.1). */
   readonly size: number;
   readonly up: number;

@@ -180,7 +180,7 @@ export function reportFields(report: ClusterReport): Record<string, JsonValue> {
     health: report.health,
     reasons: report.reasons,
     leader: report.leader?.id ?? null,
-    term: jsonCount(report.term),
+    term: jsonCount(report.highestTerm),
     size: report.size,
     up: report.up,
     quorum: report.quorum,
