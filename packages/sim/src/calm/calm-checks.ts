@@ -26,6 +26,8 @@ const CUT_OFF_US = 1_000_000;
 const BACK_US = 600_000;
 /** How long a leader that receives nothing may prevent the election of another. */
 const DEAF_LIMIT_US = 30_000_000;
+/** A voter whose clock is slower by this factor still times out first in about one round of five. */
+const RIVAL_DRIFT = 1.25;
 
 /**
  * Bounded Log (Raft §7): in a calm cluster, what a server has applied since its snapshot soon falls
@@ -232,7 +234,8 @@ export async function deafen(cluster: SimCluster, plan: SimulationPlan): Promise
   // (Raft Fig. 2). So some other voter must be able to time out first.
   const hasRival = others.some(
     ({ id, settings }) =>
-      isVoter(before.configuration, id) && settings.clockRate >= deaf.settings.clockRate,
+      isVoter(before.configuration, id) &&
+      settings.clockRate * RIVAL_DRIFT >= deaf.settings.clockRate,
   );
   if (plan.raft.plainElections === true && !hasRival) return;
   cluster.trace.record("deafen", deaf.id, 0);
