@@ -26,8 +26,8 @@ Checks the sources. It writes nothing except the compiler's output in dist/. Ste
   leftovers  no to-do notes and no vague file names
 
 npm run fix formats the sources, applies lint's automatic fixes, and regenerates
-api.md, commands.md, configuration.md and limits.md in docs/reference, and
-docs/internals/raft-rules.md.
+api.md, commands.md, configuration.md and limits.md in docs/reference,
+docs/internals/raft-rules.md, and the layouts in the protocol pages.
 `;
 
 const BIN = "node_modules/.bin";
