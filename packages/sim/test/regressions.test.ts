@@ -234,6 +234,13 @@ const REGRESSIONS: readonly {
     isOfSimulator: true,
     was: "a removed server that campaigns during a leadership transfer, without pre-votes",
   },
+  {
+    seed: 22,
+    overrides: { etcd: true },
+    has: LATER_HABITS,
+    isOfSimulator: true,
+    was: "a batch whose cluster time ends the lease of one of its puts",
+  },
 ];
 
 const MESSAGES: PlanOverrides = { fabric: "messages" };

@@ -7,7 +7,7 @@ import type {
   StoreChange,
 } from "@quorate/node/internal/kv/commands/kv-command";
 import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
-import { placeOf } from "@quorate/node/internal/sim/checkers/change-place";
+import { placeOf, withTimesOf } from "@quorate/node/internal/sim/checkers/change-place";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { SessionLedger } from "@quorate/node/internal/sim/checkers/session-ledger";
 import { plain, StoreChecker } from "@quorate/node/internal/sim/checkers/store-checker";
@@ -90,7 +90,10 @@ export class WriteLedger {
     if (command?.kind === "changes" || command?.kind === "mixedChanges") {
       this.#sessions.committed(entry, command);
       for (const [at, change] of command.changes.entries()) {
-        this.#committed({ ...entry, index: placeOf(entry.index, at) }, change);
+        this.#committed(
+          { ...entry, index: placeOf(entry.index, at) },
+          withTimesOf(command, change),
+        );
       }
     }
     this.#committed(entry, command);

@@ -1,4 +1,5 @@
 import type { LogIndex } from "@quorate/wire";
+import type { CommandEnvelope, ListedChange } from "../../kv/commands/kv-command.ts";
 
 /*
  * The position ("place") of a change in the log. In an entry with several changes, each has a
@@ -26,4 +27,10 @@ export function placeBefore(place: number): number {
 /** The index of the entry that contains this position. */
 export function indexAt(place: number): LogIndex {
   return Math.floor(place);
+}
+
+/** Only the batch carries times, and they hold from its first change on: a lease may have expired by then. */
+export function withTimesOf(batch: CommandEnvelope, change: ListedChange): ListedChange {
+  const { clusterTimeMs, proposedAtMs } = batch;
+  return { ...change, clusterTimeMs, ...(proposedAtMs === undefined ? {} : { proposedAtMs }) };
 }

@@ -10,7 +10,7 @@ import type {
 } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ModelChange } from "../store/model-store.ts";
-import { endOf, indexAt, placeBefore, placeOf } from "./change-place.ts";
+import { endOf, indexAt, placeBefore, placeOf, withTimesOf } from "./change-place.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 import { SessionLedger } from "./session-ledger.ts";
 import { StoreChecker } from "./store-checker.ts";
@@ -90,10 +90,9 @@ export class History {
   ): void {
     this.#changeCounts.set(entry.index, command.changes.length);
     this.sessions.committed(entry, command);
-    const { proposedAtMs } = command;
     for (const [at, change] of command.changes.entries()) {
       const data = encodeCommand(change, change);
-      const timed = proposedAtMs === undefined ? change : { ...change, proposedAtMs };
+      const timed = withTimesOf(command, change);
       this.#commandCommitted({ ...entry, index: placeOf(entry.index, at), data }, timed);
     }
     this.store.committed(entry, command, false);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
+import { placeOf } from "../../../src/sim/checkers/change-place.ts";
 import type { Operation } from "../../../src/sim/checkers/history.ts";
 import { History } from "../../../src/sim/checkers/history.ts";
 import { assertViolates } from "./violates.ts";
@@ -146,4 +147,24 @@ test("History: a client that knows its session is over makes no change in it (Di
   history.writeRefused(operation(put("b")));
   history.changesOnce(operation(put("c")), 1);
   assertViolates("Exactly Once", () => commit(4, "c", 2000));
+});
+
+test("History: a lease that expires at a batch's cluster time is gone for its first change", () => {
+  const options = { lease: "1", ignoreValue: false, ignoreLease: false, prevKv: false };
+  const success = [{ kind: "put", key, value: key, ...options }] as const;
+  const transaction = { compare: [], success, failure: [] };
+  const changes = [{ kind: "txn", transaction, clusterTimeMs: 0, session: null }] as const;
+  const outcomeAt = (clusterTimeMs: number): string | undefined => {
+    const history = new History();
+    const commands = [
+      encodeCommand({ kind: "upgrade", level: 4 }),
+      encodeCommand({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 }),
+      encodeCommand({ kind: "mixedChanges", changes }, { clusterTimeMs, session: null }),
+    ];
+    for (const [at, data] of commands.entries()) {
+      history.entryCommitted({ index: at + 1, term: 1, kind: "command", data });
+    }
+    return history.store.model.pointAt(placeOf(3, 0)).outcome?.kind;
+  };
+  assert.deepEqual([4999, 5000].map(outcomeAt), ["done", "refused"]);
 });
