@@ -7,6 +7,7 @@ import { MAKE_MIRROR } from "./make-mirror.ts";
 import { NPM_ETCD3 } from "./npm-etcd3.ts";
 import { PATRONI } from "./patroni.ts";
 import { PYTHON_ETCD3 } from "./python-etcd3.ts";
+import { RECORDING } from "./recording.ts";
 import { REQUESTS } from "./requests.ts";
 import type { Part } from "./stage.ts";
 import { TRAEFIK } from "./traefik.ts";
@@ -16,6 +17,7 @@ export const PARTS: readonly Part[] = [
   GUIDE,
   ETCDCTL,
   REQUESTS,
+  RECORDING,
   IMPORT,
   MAKE_MIRROR,
   NPM_ETCD3,
