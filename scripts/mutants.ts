@@ -18,7 +18,8 @@ import {
 
 const HELP = `Usage: npm run mutants [-- options]
 
-Plants one bug (a mutant) for each rule of docs/internals/raft-rules.md, and runs that rule's tests.
+Plants one bug (a mutant) at a time, and runs the tests that must catch it. The mutants break each
+rule of docs/internals/raft-rules.md, bring back past bugs, and disable the safeguards of commands.
 The sources are changed only in memory. Exits 1 if all tests of a mutant pass, or if the source no
 longer contains the text that a mutant replaces.
 

@@ -2,6 +2,7 @@ import type { Mutant } from "../mutant.ts";
 import { APPLICATION_MUTANTS } from "./applications.ts";
 import { AUTO_JOIN_MUTANTS } from "./auto-join.ts";
 import { COPY_MUTANTS } from "./copies.ts";
+import { DATA_SAFETY_MUTANTS } from "./data-safety.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { ETCD_API_MUTANTS } from "./etcd-api.ts";
 import { rowMutants } from "./founding-rows.ts";
@@ -9,6 +10,7 @@ import { GENERATED_REQUEST_MUTANTS } from "./generated-requests.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { MIRROR_MUTANTS } from "./mirrors.ts";
 import { MISSED_BUG_MUTANTS } from "./missed-bugs.ts";
+import { PAST_BUG_MUTANTS } from "./past-bugs.ts";
 import { PERMISSION_MUTANTS } from "./permissions.ts";
 import { RARE_MEETING_MUTANTS } from "./rare-meetings.ts";
 import { RECOVERY_MUTANTS } from "./recovery.ts";
@@ -40,6 +42,8 @@ const OF_RULES: readonly Mutant[] = [
   ...RECOVERY_MUTANTS,
   ...ETCD_API_MUTANTS,
   ...SIMULATED_ETCD_MUTANTS,
+  ...PAST_BUG_MUTANTS,
+  ...DATA_SAFETY_MUTANTS,
 ];
 
 /** One break of each rule and row of docs/internals/raft-rules.md, and some of what judges the others. */

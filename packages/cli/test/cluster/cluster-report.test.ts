@@ -436,6 +436,14 @@ test("report: a voter that answers but does not keep up makes no loss safe", () 
   assert.equal(reportCluster([leader, answered("n2"), leaderless]).lossesSafe, 0);
 });
 
+test("report: a node whose files were deleted does not count towards the quorum", () => {
+  const leader = answered("n1", { role: "leader" });
+  const healthWith = (storageLoss: string | null) =>
+    reportCluster([leader, answered("n2", { storageLoss }), mute("n3", "down")]).health;
+  assert.equal(healthWith(null), "degraded");
+  assert.equal(healthWith("raft.db was deleted"), "noQuorum");
+});
+
 test("report: the leader cannot be spared while its followers do not reach each other", () => {
   const reportAfter = (uptimeMs: number) =>
     reportCluster([

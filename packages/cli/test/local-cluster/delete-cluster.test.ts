@@ -108,6 +108,18 @@ test("deleting a cluster: one whose database is damaged can be deleted in its ow
   assert.deepEqual(readdirSync(stateRoot), []);
 });
 
+test("deleting a cluster: data outside its folder is kept if nothing identifies the owner", (context) => {
+  const stateRoot = temporaryFolder(context);
+  const directory = temporaryFolder(context);
+  storeCluster(stateRoot, "demo", { directory });
+  const unknown = join(directory, "nodes", "n1");
+  writeFileSync(join(unknown, "data", "raft.db"), "damaged");
+  writeFileSync(join(unknown, "node.log"), "");
+  assert.deepEqual(deleteNamed(stateRoot, "demo"), [unknown]);
+  assert.deepEqual(readdirSync(join(unknown, "data")), ["raft.db"]);
+  assert.deepEqual(readdirSync(join(directory, "nodes")), ["n1"]);
+});
+
 for (const moved of ["nodes", "nodes/n1", "nodes/n1/data"]) {
   test(`deleting a copy: the original's data stays, to which a link of its ${moved} leads`, (context) => {
     const stateRoot = temporaryFolder(context);
@@ -140,4 +152,17 @@ test("deleting a cluster: of two links to a folder elsewhere the later one is on
   symlinkSync(disk, join(stateRoot, "copy"));
   assert.throws(() => deleteNamed(stateRoot, "copy"), /"copy" is only a link to cluster "demo"/u);
   assert.ok(existsSync(join(disk, "nodes", "n1", "data", "raft.db")));
+});
+
+test("removing a node: its data is deleted only with purge", (context) => {
+  for (const purge of [false, true]) {
+    const stateRoot = temporaryFolder(context);
+    const { directory } = storeCluster(stateRoot, "demo");
+    const cluster = LocalCluster.open(stateRoot, "demo") ?? assert.fail();
+    cluster.removeNode("n2", { wasMember: true, purge });
+    const withData = ["n1", "n2"].filter((id) =>
+      existsSync(join(directory, "nodes", id, "data", "raft.db")),
+    );
+    assert.deepEqual(withData, purge ? ["n1"] : ["n1", "n2"]);
+  }
 });

@@ -215,27 +215,6 @@ test("a restarted node's trace is reported as missing, and a long election is sh
   assert.match(gaps.get(other) ?? "", /covers only a part of this election/u);
 });
 
-test("a whole trace is not called partial because the clocks are skewed", () => {
-  for (const seed of [1, 6, 10, 14, 25, 34, 38, 55]) {
-    const real = new TracedCluster({
-      seed,
-      size: 3 + (seed % 3),
-      skewMs: [0, 200, 450, 5000][seed % 4] ?? 0,
-      delayMaxMs: [2, 10, 35][(seed % 7) % 3] ?? 2,
-      lossRate: seed % 5 === 0 ? 0.1 : 0,
-    });
-    const leader = real.settle();
-    real.run(300);
-    if (seed % 11 < 5) real.kill(leader);
-    else real.cluster.isolate(leader);
-    real.run(300);
-    real.settle();
-    for (const { text } of episodesOf(real.read()).flatMap(({ gaps }) => gaps)) {
-      assert.doesNotMatch(text, /only a part/u, `seed ${seed}`);
-    }
-  }
-});
-
 test("a lane starts with its node's role before the first step, and that step changes it", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();

@@ -7,10 +7,17 @@ import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { CommandContext } from "../../src/input/context.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { openBackupArgument } from "../../src/restore/backup-argument.ts";
-import { restoreLocally } from "../../src/restore/local-restore.ts";
+import { checkRestoreFits, restoreLocally } from "../../src/restore/local-restore.ts";
 import { storeCluster } from "../local-cluster/stored-folders.ts";
 
 const context = { environment: {}, stderr: {}, options: { quiet: true } } as CommandContext;
+const backup = {
+  ...simBackup({}),
+  path: "a.snap",
+  pointFlag: "",
+  archive: null,
+  close: assert.fail,
+};
 
 test("restore: a past point needs an archive", async () => {
   for (const flags of [{ toRev: 1 }, { to: new Date(0), from: import.meta.filename }]) {
@@ -34,13 +41,19 @@ test("restore: an interrupt is not blamed on the backup", async (t) => {
   const stateRoot = temporaryFolder(t);
   storeCluster(stateRoot, "demo");
   const cluster = LocalCluster.open(stateRoot, "demo") ?? assert.fail();
-  const backup = {
-    ...simBackup({}),
-    path: "a.snap",
-    pointFlag: "",
-    archive: null,
-    close: assert.fail,
-  };
   const reason = new Error("interrupted");
   await assert.rejects(restoreLocally(context, cluster, backup, AbortSignal.abort(reason)), reason);
+});
+
+test("restore: an existing local cluster is refused, unless its own restore is unfinished", (t) => {
+  const stateRoot = temporaryFolder(t);
+  storeCluster(stateRoot, "existing");
+  storeCluster(stateRoot, "unfinished", { restoreFrom: "/a.snap" });
+  const open = (name: string): LocalCluster => LocalCluster.open(stateRoot, name) ?? assert.fail();
+  assert.throws(() => checkRestoreFits(open("existing"), backup), {
+    code: "localConflict",
+    message: /already exists, so nothing was restored/u,
+  });
+  assert.doesNotThrow(() => checkRestoreFits(open("existing"), null));
+  assert.doesNotThrow(() => checkRestoreFits(open("unfinished"), backup));
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { decodeSegment } from "@quorate/wire/backup";
+import { decodeSegment, encodeSegment } from "@quorate/wire/backup";
 
 import { metricsText } from "../../../src/archive/writer/metrics-server.ts";
 import { ArchiveWorld } from "./archive-world.ts";
@@ -217,6 +217,36 @@ test("archiver: retention deletes old parts and replaced lineages, and nothing e
   await world.write(100_000, 500);
   assert.deepEqual(folders(world), ["o1", "unrelated"]);
   assert.ok(world.names(/\.snap$/u).length <= 3 && world.names(/\.seg$/u).length <= 45);
+});
+
+test("archiver: every write within the retention stays restorable while older ones expire", async () => {
+  const [world, archiver] = await running(20_000);
+  const expired = world.cluster.revision;
+  await world.write(40_000, 500);
+  const oldest = world.cluster.revision;
+  await world.write(15_000, 500);
+  await world.clock.pass(2000);
+  // The world checks each deletion, and a failed check ends the archiver.
+  assert.ifError(archiver.error);
+  const restorable = world.restorable();
+  assert.ok(!restorable.has(expired), "nothing has expired");
+  for (let index = oldest; index <= world.cluster.revision; index++) {
+    assert.ok(restorable.has(index), `entry ${index} is lost`);
+  }
+});
+
+test("archiver: retention keeps a replaced lineage for as long as its cluster is archived", async () => {
+  const [world] = await running(20_000);
+  const { header } = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail());
+  world.cluster.restore();
+  // The restore was a rehearsal, so the original's archiver still updates its head.
+  for (let step = 0; step < 8; step++) {
+    world.objects.set("c/o0/head", encodeSegment({ ...header, timeMs: world.cluster.wallMs() }));
+    await world.write(5000, 1000);
+  }
+  assert.equal(world.names(/o0\/full/u).length, 1, "the original's backup was deleted");
+  await world.write(30_000, 1000);
+  assert.deepEqual(folders(world), ["o1"]);
 });
 
 test("archiver: neither a clock that jumps nor an outage makes anything expire", async () => {

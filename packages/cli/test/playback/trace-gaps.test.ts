@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { configurationOf } from "@quorate/wire";
+import { causalOrder } from "../../src/playback/causal-order.ts";
+import type { NodeSnapshot } from "../../src/playback/episode.ts";
+import type { NodeRecord } from "../../src/playback/trace-event.ts";
+import { Coverage } from "../../src/playback/trace-gaps.ts";
+
+const NODES = ["n1", "n2"];
+const FOLLOWER: NodeSnapshot = {
+  role: "follower",
+  term: 1,
+  votedFor: null,
+  votes: null,
+  lastIndex: 0,
+  commitIndex: 0,
+  isVoter: true,
+};
+
+/** A trace with one event. The times are the reader's, and the node's clock is `aheadMs` ahead. */
+function trace(
+  nodeId: string,
+  { eventMs, endMs, aheadMs }: Record<"eventMs" | "endMs" | "aheadMs", number>,
+): NodeRecord {
+  const event = {
+    nodeId,
+    atMs: eventMs + aheadMs,
+    term: 1,
+    fact: { kind: "turn", turn: "lostLeader", sentence: "" },
+    before: FOLLOWER,
+    after: FOLLOWER,
+    configuration: configurationOf({ voters: NODES }),
+  } as const;
+  const span = { fromTerm: 1, toTerm: 1, isSlow: false, fromMs: aheadMs, toMs: endMs + aheadMs };
+  return { nodeId, elections: [event], writes: [], spans: [span], skewMs: 0, aheadMs };
+}
+
+/** The election lasts until 1,100 ms. No message reveals that n2's clock is ahead. */
+function gapsIfFirstTraceEndsAt(endMs: number): string[] {
+  const records = [
+    trace("n1", { eventMs: 1000, endMs, aheadMs: 0 }),
+    trace("n2", { eventMs: 1100, endMs: 1150, aheadMs: 150 }),
+  ];
+  const lanes = new Map(records.map(({ nodeId, elections }) => [nodeId, elections]));
+  const { order, shifts } = causalOrder(lanes, records);
+  const coverage = new Coverage({ records, problems: new Map() }, "election", order, shifts);
+  return coverage.gapsOf(NODES).map(({ text }) => text);
+}
+
+test("trace gaps: a whole trace is not called partial because another node's clock is ahead", () => {
+  assert.deepEqual(gapsIfFirstTraceEndsAt(1150), []);
+});
+
+test("trace gaps: a trace that ends during the election is called partial", () => {
+  assert.deepEqual(gapsIfFirstTraceEndsAt(1050), [
+    "n1's trace covers only a part of this election.",
+  ]);
+});
