@@ -1,3 +1,5 @@
+import { findTests, tierOf } from "../test/test-files.ts";
+
 /** One way to run a proof. */
 interface Run {
   /** What it usually takes on two cores. */
@@ -34,7 +36,6 @@ export const LONG: readonly string[] = [
   "stale-read",
   "checker/test/scale",
   "checker/test/oracle",
-  "sim/test/regressions",
   "sim/test/canaries",
   "message-soup",
   "kv/many-keys",
@@ -45,18 +46,10 @@ export const LONG: readonly string[] = [
   "trace/replay",
 ];
 
-/** Parts of the paths of tests that plant bugs. */
-export const BUGS: readonly string[] = [
-  "seeded-bugs",
-  "seeded-disk-bugs",
-  "seeded-stream-bugs",
-  "planted-bugs",
-  "volume-bugs",
-  "request-bugs",
-  "copy-bugs",
-  "outage-bugs",
-  "simulate/proof/campaigns",
-];
+/** The test files that plant bugs. */
+export const BUGS: readonly string[] = (await findTests()).filter(
+  (file) => tierOf(file) === "proof",
+);
 
 export const PROOFS: readonly Proof[] = [
   {
@@ -161,7 +154,7 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "mutants",
-    what: "each rule of docs/internals/raft-rules.md is broken once, and a test fails",
+    what: "a test fails for each broken Raft rule, past bug and disabled safeguard of a command",
     whole: { minutes: 12, command: ["mutants.ts"] },
     part: (seed) => ({
       minutes: 0.5,

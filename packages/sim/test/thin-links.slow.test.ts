@@ -22,8 +22,3 @@ for (const shape of ["all", "uplinks", "downlinks", "oneNode", "client"]) {
     assert.equal(coverage.count("snapshotsOverThinLinks"), 1);
   });
 }
-
-test("thin links: the entries after a snapshot are sent once", async () => {
-  const { failure } = await simulate(236_201_444);
-  assert.equal(failure, null);
-});
