@@ -54,7 +54,7 @@ export function shellExamplesOf(page: string): ShellExample[] {
       }),
   );
   const lines = blocksOf(page, "sh", "bash").flatMap((block) => block.split("\n"));
-  const commands = lines.map((line) => line.replace(/(?:^|\s+)#.*/u, "").trim());
+  const commands = lines.map((line) => line.trim());
   return [
     ...transcripts,
     ...commands
