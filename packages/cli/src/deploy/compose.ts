@@ -70,8 +70,8 @@ x-container: &container
 
 # A node is healthy while it can serve a linearizable read, which is not before quorate init.
 x-ready: &ready
-  # The image has no curl.
-  test: [CMD, node, -e, "fetch('http://127.0.0.1:${HTTP_PORT}/readyz').then((r) => process.exit(+!r.ok))"]
+  # The image has no curl. The script has no spaces, because podman 4.3 would split it there.
+  test: [CMD, node, -e, "fetch('http://127.0.0.1:${HTTP_PORT}/readyz').then((r)=>process.exit(+!r.ok))"]
   interval: 10s
   timeout: 5s
 

@@ -243,6 +243,8 @@ test("new --compose: only a new cluster gets a memory limit, and the user's stay
   const folder = new Folder(t);
   assert.deepEqual((await folder.succeed("--compose")).warnings, []);
   assert.match(folder.read("compose.yaml"), /mem_limit: \$\{NODE_MEMORY_LIMIT:-0\}.*max-size/su);
+  // podman 4.3 splits the arguments of a health check at spaces.
+  assert.match(folder.read("compose.yaml"), /test: \[CMD(?:, \S+)+\]$/mu);
   folder.edit(".env", "NODE_MEMORY_LIMIT=1g", "NODE_MEMORY_LIMIT=4g");
   assert.deepEqual((await folder.succeed("--update", "-n", "5")).warnings, []);
   assert.match(folder.read(".env"), /=4g$/mu);
