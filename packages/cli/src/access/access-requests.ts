@@ -40,20 +40,20 @@ export function requestChanges(
 function explainRefusal(error: RequestError, [first]: readonly AuthChange[]): CommandError | null {
   const refused = (reason: ExitReason, ...remedies: string[]): CommandError =>
     new CommandError(reason, error.message, { try: remedies, cause: error });
-  const user = first !== undefined && "user" in first ? first.user : "<user>";
+  const user = first !== undefined && "user" in first ? first.user : "USER";
   switch (error.code) {
     case "userExists":
       return refused(
         "failed",
         `quorate user get ${user}`,
-        `quorate user credentials ${user} --out <file>   (a new certificate)`,
+        `quorate user credentials ${user} --out FILE   (a new certificate)`,
       );
     case "roleExists":
       return refused("failed", "quorate role list");
     case "userNotFound":
       return refused("notFound", "quorate user list");
     case "roleNotFound":
-      return refused("notFound", "quorate role list", "quorate role add <role>");
+      return refused("notFound", "quorate role list", "quorate role add ROLE");
     default:
       return null;
   }

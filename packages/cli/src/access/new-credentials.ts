@@ -31,7 +31,7 @@ export function clusterKeyOf({ clusterKey }: Target): ClusterKey {
       "only the cluster key signs certificates; with your own CA, issue them there",
       "a plaintext cluster has no key: see docs/guides/certificates.md",
     ],
-    try: ["add --config <folder>/quorate.json", "add --credentials <folder>/cluster.key"],
+    try: ["add --config FOLDER/quorate.json", "add --credentials FOLDER/cluster.key"],
   });
 }
 
@@ -87,7 +87,7 @@ function writeFile(path: string, text: string, mode: "create" | "replace", user:
     if (!(error instanceof Error)) throw error;
     throw new CommandError("failed", `${path} cannot be written`, {
       why: [error.message, `user ${user} exists, but the new certificate is lost`],
-      try: [`quorate user credentials ${user} --out <file>`],
+      try: [`quorate user credentials ${user} --out FILE`],
       cause: error,
     });
   }

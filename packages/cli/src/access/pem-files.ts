@@ -54,6 +54,6 @@ function userCredentials(
   }
   throw new CommandError("usage", "this needs a user's credentials file with a certificate", {
     why: ["a user with a password needs only the CA: quorate auth ca"],
-    try: ["add --credentials <file>   (from `user add --out`)"],
+    try: ["add --credentials FILE   (from `user add --out`)"],
   });
 }

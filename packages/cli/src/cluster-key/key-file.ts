@@ -50,7 +50,7 @@ export function keyAndTarget(
   if (file === null && target.clusterKey === undefined) {
     throw new CommandError("usage", "which cluster key?", {
       why: ["a plaintext cluster has none, and neither has one with your own CA"],
-      try: ["give the key's file", "add --config <folder>/quorate.json"],
+      try: ["give the key's file", "add --config FOLDER/quorate.json"],
     });
   }
   file ??= { ...namedKeyFile(target.clusterKey ?? ""), argument: "" };

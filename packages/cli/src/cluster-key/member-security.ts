@@ -12,6 +12,7 @@ import type { CommandContext } from "../input/context.ts";
 import { periodsOf } from "../access/access-text.ts";
 import type { Printer } from "../output/printer.ts";
 import type { KeyFile } from "./key-file.ts";
+import { suggestionLines } from "../shell/pasted-steps.ts";
 
 /** What a member reports about its certificate. */
 export interface MemberSecurity {
@@ -132,5 +133,5 @@ export function credentialsStep(user: string): string {
 
 export function printSteps(printer: Printer, steps: readonly string[]): void {
   if (steps.length > 0) printer.line("Next:");
-  for (const step of steps) printer.line(`  ${printer.hints.in(step)}`);
+  for (const line of steps.flatMap(suggestionLines)) printer.line(`  ${printer.hints.in(line)}`);
 }

@@ -53,8 +53,8 @@ Usage: quorate ${program.usage()}
 ${groups.join("\n\n")}
 
 Try:
-  quorate up --slow    then dash, to watch Raft at a speed you can follow
-  quorate help kill    the flags and examples of one command
-  quorate help --all   all commands, and the global options
+  a cluster slow enough to watch in dash:  quorate up --slow
+  the flags and examples of one command:   quorate help kill
+  all commands, and the global options:    quorate help --all
 `;
 }

@@ -23,23 +23,24 @@ import {
 import { commandNamed, nearMisses } from "./command-names.ts";
 import { helpFormat } from "./help-format.ts";
 import { jsonDocument } from "../output/json.ts";
+import { remedyLines } from "../shell/pasted-steps.ts";
 
-const ONE_WATCH = "quorate watch <key>   (one command for each key or range)";
-const ONE_FILE = "--credentials <file>   (one PEM file with the certificate, its key and the CA)";
+const ONE_WATCH = "quorate watch KEY   (one command for each key or range)";
+const ONE_FILE = "--credentials FILE   (one PEM file with the certificate, its key and the CA)";
 
 /** Our equivalents of etcdctl commands and flags that this program lacks. */
 const EQUIVALENTS: Readonly<Record<string, string>> = {
   endpoint: "quorate status",
   alarm: "quorate status",
   check: "quorate bench put",
-  snapshot: "quorate export <file>",
-  "make-mirror": "quorate export | quorate --endpoints <host:port> import -",
+  snapshot: "quorate export FILE",
+  "make-mirror": "quorate export | quorate --endpoints HOST:PORT import -",
   "watch -i": ONE_WATCH,
   "watch --interactive": ONE_WATCH,
   "--cacert": ONE_FILE,
   "--cert": ONE_FILE,
   "--key": ONE_FILE,
-  "--password": "QUORATE_PASSWORD=<password>   (with --user; other users can see a command line)",
+  "--password": "QUORATE_PASSWORD=PASSWORD   (with --user; other users can see a command line)",
   "--dial-timeout": "--timeout 5s   (it includes the time to connect)",
 };
 
@@ -221,8 +222,7 @@ export function errorLines(error: CommandError, printer: Printer): string[] {
     lines.push(`${offset === 0 ? "  why:  " : "        "}${visibleLines(fact)}`);
   });
   const remedies = error.remedies.map((remedy) => printer.hints.in(visibleText(remedy)));
-  if (remedies.length > 0) lines.push(`  try:  ${remedies.join("   ·   ")}`);
-  return lines;
+  return [...lines, ...remedyLines(remedies)];
 }
 
 /** Writes the error to stderr: as text, or with `-o json` as a document with the same fields. */

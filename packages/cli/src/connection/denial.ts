@@ -6,8 +6,8 @@ import { ConnectionError } from "@quorate/wire/net";
 import { CommandError } from "../shell/errors.ts";
 
 /** With a flag before the command, hints leave these without the caller's own credentials. */
-const AS_ADMIN = "quorate --credentials <cluster.key>";
-export const NEW_CREDENTIALS: string = `${AS_ADMIN} user credentials <user> --out <file>`;
+const AS_ADMIN = "quorate --credentials CLUSTER-KEY-FILE";
+export const NEW_CREDENTIALS: string = `${AS_ADMIN} user credentials USER --out FILE`;
 
 interface Explanation {
   readonly what: string;
@@ -33,8 +33,8 @@ function explainTls({ tlsFailure = null, address, refusal }: ConnectionError): E
         what: "the cluster requires credentials",
         why,
         try: [
-          "add --credentials <file>   (or set QUORATE_CREDENTIALS)",
-          "add --config <quorate.json>   (as the admin)",
+          "add --credentials FILE   (or set QUORATE_CREDENTIALS)",
+          "add --config FOLDER/quorate.json   (as the admin)",
         ],
       };
     case "serverIsPlaintext":
@@ -62,13 +62,13 @@ function explain(error: RequestError): Explanation {
   const tls = tlsErrorIn(error);
   if (tls !== null) return explainTls(tls);
   if (error.code === "permissionDenied") {
-    const user = deniedUserIn(error) ?? "<user>";
+    const user = deniedUserIn(error) ?? "USER";
     return {
       what: error.message,
       why: [],
       try: [
         `quorate user get ${user}   (shows its permissions)`,
-        `${AS_ADMIN} user grant-role ${user} <role>`,
+        `${AS_ADMIN} user grant-role ${user} ROLE`,
       ],
     };
   }
@@ -77,8 +77,8 @@ function explain(error: RequestError): Explanation {
     what: error.message,
     why: [],
     try: isLogin
-      ? ["check the user name and the password", `${AS_ADMIN} user passwd <user>`]
-      : ["add --user <name>, or use credentials with a certificate", NEW_CREDENTIALS],
+      ? ["check the user name and the password", `${AS_ADMIN} user passwd USER`]
+      : ["add --user NAME, or use credentials with a certificate", NEW_CREDENTIALS],
   };
 }
 
@@ -104,6 +104,6 @@ export function explainDenial(
 /** The error of a command that cannot work without a built-in role. */
 export function roleNeeded(command: string, role: string): CommandError {
   return new CommandError("denied", `${command} needs the role ${role}, which this user lacks`, {
-    try: [`${AS_ADMIN} user grant-role <user> ${role}`],
+    try: [`${AS_ADMIN} user grant-role USER ${role}`],
   });
 }

@@ -17,7 +17,8 @@ await() {
   until said=$("$@" 2>&1); do
     [ "$(date +%s)" -lt "$deadline" ] || fail "$said" \
       "error: stopped after waiting $patience seconds until $what" \
-      "  try:  kubectl -n $namespace get pods; repair the pod or the files, and run this again"
+      "  try:  kubectl -n $namespace get pods" \
+      "        then repair the pod or the files, and run this again"
     sleep 1
   done
 }
@@ -77,7 +78,8 @@ count=$(echo "$planned" | sed -n "s|^StatefulSet/$name ||p")
 [ -n "$count" ] || fail "error: the files in $folder have no StatefulSet $name"
 running=$(field "$set" '{.spec.replicas}')
 listed=$(admin member list) || fail "error: no node lists the members, so nothing was changed" \
-  "  try:  if the cluster is down or not founded yet, kubectl apply -k $folder, and delete its pods"
+  "  try:  if the cluster is down or not founded yet, run this and delete its pods:" \
+  "        kubectl apply -k '$folder'"
 members=$(echo "$listed" | sed -n "s/^$name-\([0-9][0-9]*\)[.[:space:]].*/\1/p" | sort -u)
 
 for number in $members; do
@@ -119,7 +121,8 @@ for number in $(echo "$outdated" | sed -n "/^True/!s/.*=$name-//p") \
   pod=$name-$number
   [ "$number" -lt "$count" ] || continue
   [ "$count" -ge 3 ] || fail "error: a cluster of $count has no quorum while $pod restarts" \
-    "  try:  kubectl -n $namespace delete pod $pod, if you accept that, and run this again"
+    "  try:  kubectl -n $namespace delete pod $pod" \
+    "        if you accept that; then run this again"
   await "$pod can stop safely" stop_pod "$pod"
   await "the new $pod is ready" is_replaced "$pod"
 done

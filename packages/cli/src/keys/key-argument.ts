@@ -67,8 +67,8 @@ export function exactBytes(text: string, what: "key" | "value" | "command"): Uin
         "arguments that are not valid UTF-8 are corrupted by npx, and on systems without /proc",
       ],
       try: {
-        key: ['quorate get --key-base64 "$(printf %s <key> | base64)"'],
-        value: ["quorate put <key> - < file   (reads the value from a file)"],
+        key: ['quorate get --key-base64 "$(printf %s KEY | base64)"'],
+        value: ["quorate put KEY - < file   (reads the value from a file)"],
         command: ["send it from a program, with client.apply"],
       }[what],
     },

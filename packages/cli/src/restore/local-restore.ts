@@ -19,7 +19,7 @@ export function checkHasApp({ header, path }: BackupArgument, app: string | unde
   if (!header.hasApplication || app !== undefined) return;
   throw new CommandError("failed", `${path} holds the state of an application`, {
     why: ["only nodes that run that application can restore it"],
-    try: ["repeat this command with --app <its module>"],
+    try: ["repeat this command with --app ITS-MODULE"],
   });
 }
 

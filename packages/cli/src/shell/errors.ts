@@ -5,7 +5,7 @@ import type { ExitReason } from "./exit-codes.ts";
 interface ErrorParts {
   /** Facts that explain the error, most important first. At most three are shown. */
   readonly why?: readonly string[];
-  /** Commands that may fix it. */
+  /** Commands that may fix it. Write placeholders in capitals, and a note as `COMMAND   (NOTE)`. */
   readonly try?: readonly string[];
   readonly cause?: unknown;
 }

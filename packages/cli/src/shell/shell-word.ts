@@ -4,7 +4,8 @@ const HEX_DIGIT = /[\dA-Fa-f]/u;
 
 /** Quotes a word so that a shell reads it back unchanged. */
 export function quoteForShell(word: string): string {
-  if (/^[\w@%+=:,./-]+$/u.test(word)) return word;
+  // zsh replaces `=name` with the path of that program, in an assignment also after a colon.
+  if (/^[\w@%+=:,./-]+$/u.test(word) && !/(?:^|:)=/u.test(word)) return word;
   return visibleText(word) === word ? `'${word.replaceAll("'", `'\\''`)}'` : escapeForShell(word);
 }
 
@@ -16,6 +17,8 @@ export function escapeForShell(text: string): string {
   const characters = Array.from(text);
   const escaped = characters.map((character, at) => {
     if (character === "'" || character === "\\") return `\\${character}`;
+    // History expansion can take an escaped quote for the end of the string.
+    if (character === "!") return "\\041";
     const visible = visibleText(character);
     if (visible === character || /^\\[nrt]$/u.test(visible)) return visible;
     return (

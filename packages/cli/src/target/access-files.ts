@@ -36,7 +36,7 @@ function usage<T>(source: string, read: () => T): T {
     if (!(error instanceof RequestError)) throw error;
     const remedies = source === "QUORATE_CREDENTIALS" ? [`unset ${source}`] : [];
     throw new CommandError("usage", `${source}: ${error.message}`, {
-      try: ["--credentials <file>   (from `user add --out`, or the cluster key)", ...remedies],
+      try: ["--credentials FILE   (from `user add --out`, or the cluster key)", ...remedies],
     });
   }
 }

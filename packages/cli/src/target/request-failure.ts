@@ -49,10 +49,10 @@ const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
   invalid: BAD_REQUEST,
   stopping: BY_OUTCOME,
   transferFailed: { ...REJECTED, try: ["quorate member list"] },
-  conditionFailed: { ...CONDITION_FALSE, try: ["quorate get <key> -o json"] },
+  conditionFailed: { ...CONDITION_FALSE, try: ["quorate get KEY -o json"] },
   sessionExpired: BY_OUTCOME,
   behind: BY_OUTCOME,
-  tooStale: { ...BY_OUTCOME, try: ["quorate get <key>   (linearizable)"] },
+  tooStale: { ...BY_OUTCOME, try: ["quorate get KEY   (linearizable)"] },
   changeInProgress: { ...REJECTED, try: ["quorate member list", "quorate status"] },
   notReady: { ...REJECTED, try: ["quorate status --wait leader"] },
   conflict: { ...CONDITION_FALSE, try: ["quorate member list"] },
@@ -61,7 +61,7 @@ const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
   notMember: REJECTED,
   faultsNotAllowed: {
     ...REJECTED,
-    try: ["start the nodes with --allow-faults", "quorate up (a local cluster)"],
+    try: ["start the nodes with --allow-faults", "quorate up   (a local cluster)"],
   },
   compacted: BAD_REQUEST,
   futureRevision: BAD_REQUEST,
@@ -90,7 +90,7 @@ const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
   historyChanged: BY_OUTCOME,
   mixedClusters: {
     ...BAD_REQUEST,
-    try: ["quorate --endpoints <address> status   (for each address)"],
+    try: ["quorate --endpoints ADDRESS status   (for each address)"],
   },
   invalidValue: BY_OUTCOME,
   untrustedNode: BY_OUTCOME,
@@ -98,8 +98,8 @@ const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
 
 /** These take the place of the code's next steps. */
 const REMEDIES: { readonly [Reason in ErrorReason]?: readonly string[] } = {
-  storeQuota: ["quorate del <prefix> --prefix"],
-  tooManyLeases: ["quorate lease list", "quorate lease revoke <id>"],
+  storeQuota: ["quorate del PREFIX --prefix"],
+  tooManyLeases: ["quorate lease list", "quorate lease revoke ID"],
 };
 
 function remediesOf({ code, reason }: RequestError): readonly string[] {

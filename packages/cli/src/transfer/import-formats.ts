@@ -27,7 +27,7 @@ export function ambiguousInput(
 ): CommandError {
   return new CommandError("usage", message, {
     try: Object.entries(readings).map(
-      ([format, effect]) => `quorate import <file> --format ${format}   (${effect})`,
+      ([format, effect]) => `quorate import FILE --format ${format}   (${effect})`,
     ),
   });
 }

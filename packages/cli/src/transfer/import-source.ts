@@ -31,13 +31,13 @@ const HABITS: Readonly<Record<string, string>> = {
 const BINARY_FILES: Readonly<Record<FileKind, readonly [what: string, remedy: string]>> = {
   backup: [
     "a backup, not an export",
-    "quorate up --name copy --from <file>   (a second cluster, from which you can export)",
+    "quorate up --name copy --from FILE   (a second cluster, from which you can export)",
   ],
-  gzip: ["compressed with gzip", "gzip -dc <file> | quorate import -"],
-  zstd: ["compressed with zstd", "zstd -dc <file> | quorate import -"],
+  gzip: ["compressed with gzip", "gzip -dc FILE | quorate import -"],
+  zstd: ["compressed with zstd", "zstd -dc FILE | quorate import -"],
   etcdSnapshot: [
     "a snapshot of etcd",
-    "restore it with etcd, start that, and run quorate import <its URL>",
+    "restore it with etcd, start that, and run quorate import ITS-URL",
   ],
 };
 

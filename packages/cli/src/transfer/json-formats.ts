@@ -53,7 +53,7 @@ function formatOfList(list: readonly unknown[]): ImportFormat {
   if (allHave("key") && allHave("modRevision")) return "quorate";
   if (!allHave("key", "Key")) {
     throw new CommandError("usage", 'the input is a JSON array whose entries have no "key"', {
-      try: [`jq -c '.[] | {key: .name, value: tojson}' <file> | quorate import -`],
+      try: [`jq -c '.[] | {key: .name, value: tojson}' FILE | quorate import -`],
     });
   }
   throw ambiguousInput("the input is a list of keys, but its values may be text or base64", {
@@ -119,7 +119,7 @@ export function decodeEtcd(document: unknown, isForced: boolean): DecodedKeys {
 
 function notFromGet(why: string): CommandError {
   return new CommandError("usage", `the input is not a list of etcd's keys: ${why}`, {
-    try: ["etcdctl get '' --prefix -w json > <file>"],
+    try: ["etcdctl get '' --prefix -w json > FILE"],
   });
 }
 
@@ -139,7 +139,7 @@ export function decodeConsul(document: unknown): DecodedKeys {
   if (scopes.size > 1) {
     throw new CommandError("usage", "the keys are from several of Consul's namespaces", {
       why: ["keys with the same name would overwrite each other"],
-      try: ["consul kv export -namespace <name> | quorate import - --into <name>/"],
+      try: ["consul kv export -namespace NAME | quorate import - --into NAME/"],
     });
   }
   const folders = keys.filter(({ key, value }) => value.length === 0 && key.at(-1) === 0x2f).length;

@@ -60,7 +60,7 @@ export function invalidAt(place: string, fault: InvalidLineError): CommandError 
 export function wrongEncoding(error: EncodingError): CommandError {
   const isOtherText = error.cause !== undefined;
   return new CommandError("usage", error.message, {
-    try: isOtherText ? ["iconv -f LATIN1 -t UTF-8 <file>   (if it is Latin-1)"] : [],
+    try: isOtherText ? ["iconv -f LATIN1 -t UTF-8 FILE   (if it is Latin-1)"] : [],
     cause: error,
   });
 }
@@ -75,7 +75,7 @@ export function emptyFile(): CommandError {
 function truncated(line: number, count: number): CommandError {
   return new CommandError("usage", `the file is truncated: it ends at line ${line}`, {
     why: [`the export's final line is missing; ${count} keys were found`],
-    try: ["quorate export <file> --resume   (on the source cluster)"],
+    try: ["quorate export FILE --resume   (on the source cluster)"],
   });
 }
 

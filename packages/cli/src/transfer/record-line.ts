@@ -47,7 +47,7 @@ const IGNORED: ReadonlySet<string> = new Set([
 /** Fields that show a record of etcd or Consul, whose value is base64 although it is a string. */
 const BASE64_FIELDS: ReadonlySet<string> = new Set(["flags", "create_revision", "mod_revision"]);
 const AS_IT_WAS_WRITTEN = "import the file as etcdctl or consul wrote it, without jq";
-const AS_OBJECT = "quorate import <file> --format json   (if each field is a key)";
+const AS_OBJECT = "quorate import FILE --format json   (if each field is a key)";
 
 /** The longest valid line: every byte escaped as `\u0000`, plus the field names. */
 export const LINE_MAX_CHARACTERS: number = 6 * (KEY_MAX_BYTES + VALUE_MAX_BYTES) + 4096;

@@ -77,7 +77,7 @@ function lastDecisions({ report, events }: Evidence): string[] {
 const ELECTING: Cause = {
   code: "electing",
   text: "the nodes report no problem: an election is in progress",
-  remedy: "quorate status --wait leader; if that times out: quorate doctor",
+  remedy: "quorate status --wait leader || quorate doctor",
 };
 
 /**
@@ -244,7 +244,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     .map(({ id }) => ({
       code: "snapshot",
       text: `${id} is receiving a snapshot, and cannot acknowledge entries until it finishes`,
-      remedy: "wait; quorate member list shows its progress",
+      remedy: "wait, and follow its progress: quorate member list",
     }));
   const causes = [
     ...obstacles(report),
@@ -299,7 +299,7 @@ function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowPart[] {
   const code = "slowDisk";
   const remedy = isInjected
     ? "quorate heal"
-    : `quorate doctor measures it now; if it is still slow, move ${dataDirectory} to a faster or dedicated disk`;
+    : `if it is still slow, move ${dataDirectory} to a faster or dedicated disk; to measure it now: quorate doctor`;
   if (usualMs > pacedMs(SLOW_MS, isSlow(status))) {
     const text = `the disk of ${nodeId} took ${usual} per recent sync (p99 ${worst})`;
     return [{ tookMs: usualMs, code, text, remedy }];
@@ -318,7 +318,7 @@ function slowLinks(status: NodeStatus, voters: readonly NodeId[]): SlowPart[] {
           tookMs: roundTripMs,
           code: "slowLine",
           text: `a round trip from ${nodeId} to ${id} takes ${formatDuration(roundTripMs)}`,
-          remedy: "quorate doctor distinguishes a slow network from a busy CPU",
+          remedy: "find out whether the network is slow or a CPU is busy: quorate doctor",
         }
       : [],
   );

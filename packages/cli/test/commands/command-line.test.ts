@@ -72,11 +72,11 @@ test("usage: help exit-codes prints the table", async (context) => {
 });
 
 const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
-  [["dashboard"], /unknown command 'dashboard'/u, /try: +quorate dash /u],
-  [["delete", "key"], /unknown command 'delete'/u, /try: +quorate del /u],
-  [["help", "dashboard"], /unknown help topic/u, /quorate help dash /u],
-  [["member", "lst"], /unknown command 'lst'/u, /try: +quorate member list /u],
-  [["lease", "revok", "1"], /unknown command 'revok'/u, /try: +quorate lease revoke /u],
+  [["dashboard"], /unknown command 'dashboard'/u, /try: +quorate dash$/mu],
+  [["delete", "key"], /unknown command 'delete'/u, /try: +quorate del$/mu],
+  [["help", "dashboard"], /unknown help topic/u, /quorate help dash$/mu],
+  [["member", "lst"], /unknown command 'lst'/u, /try: +quorate member list$/mu],
+  [["lease", "revok", "1"], /unknown command 'revok'/u, /try: +quorate lease revoke$/mu],
   [["sttaus"], /unknown command 'sttaus'/u, /quorate status/u],
   [["get", "k", "--vale-only"], /unknown option '--vale-only'/u, /--value-only/u],
   [["get", "k", "--write-out=fields"], /"fields" is not an output format/u, /-o json/u],

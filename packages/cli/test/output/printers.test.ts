@@ -166,7 +166,8 @@ test("errors: what, why and try, at most three facts", () => {
     "  why:  n3 and n5 are down",
     "        n4 is paused",
     "        third",
-    "  try:  quorate start n3 n5   ·   quorate resume n4",
+    "  try:  quorate start n3 n5",
+    "        quorate resume n4",
   ]);
 });
 

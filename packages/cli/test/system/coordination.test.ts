@@ -115,7 +115,7 @@ test("transactions, leases, watches, locks and elections, from a shell", async (
     const watch = ["watch", "w", "--rev", "1", "--", "sh", "-c"];
     for (const script of ["kill -INT $$", "trap 'exit 130' INT; kill -INT $$"]) {
       const { stderr } = await quorate.fail(130, ...watch, script);
-      assert.match(stderr, /watch --rev \d+/u);
+      assert.match(stderr, /this command with --rev \d+/u);
     }
   });
 

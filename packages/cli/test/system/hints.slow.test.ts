@@ -3,10 +3,10 @@ import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-/** The commands of this program in a text, without the way in: as arguments. */
+/** The arguments of each suggested command, copied up to the end of its line. */
 function commandsIn(text: string): string[][] {
-  return [...text.matchAll(/npx quorate (?<words>[^·\n]+?)(?: {2,}|\.? *$|\.? *·)/gmu)].map(
-    (match) => (match.groups?.["words"] ?? "").split(" "),
+  return [...text.matchAll(/npx quorate (?<words>.+)$/gmu)].map((match) =>
+    (match.groups?.["words"] ?? "").split(" "),
   );
 }
 

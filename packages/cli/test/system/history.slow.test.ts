@@ -144,7 +144,7 @@ test("history and undo, as commands", async (context) => {
     const revert = ["revert", "ttl/", "--prefix", "--to-rev", String(revision), "-y"];
     const { stdout, stderr } = await run(...revert);
     assert.match(stdout, /ttl\/gone +\(with its lease .*\nskip +ttl\/kept +\(it now has a lease/u);
-    assert.match(stderr, new RegExp(`by hand: .* get <key> --rev ${revision}`, "u"));
+    assert.match(stderr, new RegExp(`by hand.* get KEY --rev ${revision}`, "u"));
     assert.deepEqual(JSON.parse(await succeed(...revert, "-o", "json")).skips, [
       { key: "ttl/kept", action: "skip", reason: "leased", lease: null },
     ]);

@@ -40,7 +40,7 @@ test("up --secure: local commands are the admin, and others need credentials", a
     ]) {
       const { stdout, stderr } = await quorate.fail(10, ...endpoints, ...command);
       assert.equal(stdout, "");
-      assert.match(stderr, /the cluster requires credentials[^]*--credentials <file>/u);
+      assert.match(stderr, /the cluster requires credentials[^]*--credentials FILE/u);
     }
   });
 

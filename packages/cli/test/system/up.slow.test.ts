@@ -159,8 +159,8 @@ test("up: the ways past a port that another cluster took lead past it", async (c
   await quorate.succeed("down", "--name", "first");
   await quorate.up("-n", "1", "--name", "second");
   const { stderr } = await quorate.fail(9, "up", "--name", "first");
-  const stop = / down (?<flags>--name second) /u.exec(stderr)?.groups?.["flags"]?.split(" ");
-  const beside = / up (?<flags>--name first2 --base-port \d+) /u.exec(stderr)?.groups?.["flags"];
+  const stop = / down (?<flags>--name second)$/mu.exec(stderr)?.groups?.["flags"]?.split(" ");
+  const beside = / up (?<flags>--name first2 --base-port \d+)$/mu.exec(stderr)?.groups?.["flags"];
   assert.ok(stop !== undefined && beside !== undefined, stderr);
   await quorate.succeed("up", "-n", "1", ...beside.split(" "));
   await quorate.succeed("down", ...stop);

@@ -22,6 +22,6 @@ test("a command advises deleting keys only when keys have filled the quota", asy
   assert.doesNotMatch(await adviceFor("overloaded", null), /quorate del/u);
   assert.equal(
     await adviceFor("overloaded", "tooManyLeases"),
-    "quorate lease list,quorate lease revoke <id>",
+    "quorate lease list,quorate lease revoke ID",
   );
 });

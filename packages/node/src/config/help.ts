@@ -35,6 +35,7 @@ Examples:
 
   Restart the second of three nodes, with its settings in a file:
     quorated --config n2.json
+  where n2.json is:
     {"name": "n2", "data-dir": "/var/lib/quorate", "cluster-id": "prod",
      "initial-cluster": {"n1": "10.0.0.1:7001", "n2": "10.0.0.2:7001",
                          "n3": "10.0.0.3:7001"}}

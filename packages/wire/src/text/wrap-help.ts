@@ -4,6 +4,8 @@ const DESCRIPTION_MIN_COLUMNS = 28;
 
 /** An indented term, a gap, and its description. */
 const ROW = /^( +\S.*? {2,})(\S.*)$/u;
+/** Heads rows whose terms are commands. Their descriptions go below, so that a line can be pasted. */
+const EXAMPLES = /^Examples:$/mu;
 
 /**
  * Fits help to 80 columns: prose, indented rows of a term and its description, and indented
@@ -12,7 +14,9 @@ const ROW = /^( +\S.*? {2,})(\S.*)$/u;
 export function wrapHelp(text: string): string {
   return text
     .split("\n\n")
-    .map((block) => (block.split("\n").every(fits) ? block : wrapBlock(block)))
+    .map((block) =>
+      block.split("\n").every(fits) && !EXAMPLES.test(block) ? block : wrapBlock(block),
+    )
     .join("\n\n");
 }
 
@@ -23,9 +27,12 @@ function fits(line: string): boolean {
 function wrapBlock(block: string): string {
   // A line of prose that ends within a sentence continues on the next one.
   const lines = block.replaceAll(/(?<=^\S.*[^.:\n])\n(?=\S)/gmu, " ").split("\n");
-  const isStacked = lines.some(
-    (line) => !fits(line) && (ROW.exec(line)?.[1]?.length ?? 0) > COLUMNS - DESCRIPTION_MIN_COLUMNS,
-  );
+  const isStacked =
+    EXAMPLES.test(block) ||
+    lines.some(
+      (line) =>
+        !fits(line) && (ROW.exec(line)?.[1]?.length ?? 0) > COLUMNS - DESCRIPTION_MIN_COLUMNS,
+    );
   return lines.map((line) => wrapLine(line, isStacked)).join("\n");
 }
 
@@ -41,9 +48,9 @@ function wrapLine(line: string, isStacked: boolean): string {
   return indent === "" ? fill("", line, "") : fill(indent, line.trim(), `${indent}  `, " \\");
 }
 
-/** Breaks `text` at spaces outside double quotes. Each line but the last ends with `ending`. */
+/** Breaks `text` at spaces outside quotes. Each line but the last ends with `ending`. */
 function fill(start: string, text: string, indent: string, ending = ""): string {
-  const [first = "", ...words] = text.match(/(?:"[^"]*"|\S)+/gu) ?? [];
+  const [first = "", ...words] = text.match(/(?:"[^"]*"|(?<!\S)'[^']*'|\S)+/gu) ?? [];
   let [done, line] = ["", start + first];
   for (const word of words) {
     if (fits(`${line} ${word}${ending}`)) line += ` ${word}`;

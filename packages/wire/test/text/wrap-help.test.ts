@@ -23,3 +23,16 @@ test("a wrapped command can still be pasted", () => {
   const start = `  quorate up --from ${"a".repeat(48)} --to`;
   assert.equal(wrapHelp(`${start} "10m ago"`), `${start} \\\n    "10m ago"`);
 });
+
+test("a wrapped command is not broken inside single quotes", () => {
+  const start = `  quorate watch ${"a".repeat(45)} -- sh -c`;
+  assert.equal(wrapHelp(`${start} 'cat > a.json'`), `${start} \\\n    'cat > a.json'`);
+});
+
+test("a description goes below an example, but stays beside an option", () => {
+  const options = "Options:\n  -a   all\n\n";
+  assert.equal(
+    wrapHelp(`${options}Examples:\n  quorate ls   every key`),
+    `${options}Examples:\n  quorate ls\n      every key`,
+  );
+});

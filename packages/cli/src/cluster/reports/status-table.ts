@@ -77,16 +77,16 @@ export function statusTable(report: ClusterReport, printer: Printer): Table {
 
 const SIGN_TONES = { "✓": "good", "!": "warning", "✗": "bad" } as const;
 
-/** The health of the cluster in one line, with the commands that repair it. */
+/** The health of the cluster, with the commands that repair it. */
 export function healthLine(report: ClusterReport, paint: Painter, hints: Hints): string {
   const { sign, text } = describeHealth(report);
   const repairs = repairCommands(report.nodes);
-  const repair = repairs.length === 0 ? "" : `   Repair: ${hints.in(repairs.join("  ·  "))}`;
+  const repair = repairs.length === 0 ? "" : `   Repair: ${hints.in(repairs.join("; "))}`;
   const advice = mountAdvice(report.nodes);
   const first = advice === null ? "" : `${advice}. `;
   const lastResort =
     report.isQuorumLost && !repairs.includes("quorate recover")
-      ? hints.in(`   ${first}If the missing members are gone for good: quorate recover`)
+      ? hints.in(`\n  ${first}If the missing members are gone for good: quorate recover`)
       : "";
   return `${paint(SIGN_TONES[sign], sign)} ${text}${repair}${lastResort}`;
 }

@@ -28,7 +28,7 @@ function typeArgument(text: string): PermissionType {
   const type = text.toLowerCase();
   if (type === "read" || type === "write" || type === "readwrite") return type;
   throw new CommandError("usage", `"${text}" is not read, write or readwrite`, {
-    try: ["quorate role grant-permission <role> read <key> --prefix"],
+    try: ["quorate role grant-permission ROLE read KEY --prefix"],
   });
 }
 

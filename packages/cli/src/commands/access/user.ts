@@ -234,7 +234,7 @@ function prefixesOf(flags: AddFlags): Map<string, PermissionType> {
       if (prefix === "") {
         // More often an unset variable in a script than a request for every key.
         throw new CommandError("usage", `--${type}: an empty prefix would cover every key`, {
-          try: [`quorate role grant-permission <role> ${type} "" --prefix   (if you mean that)`],
+          try: [`quorate role grant-permission ROLE ${type} "" --prefix   (if you mean that)`],
         });
       }
       types.set(prefix, (types.get(prefix) ?? type) === type ? type : "readwrite");
@@ -308,7 +308,7 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
   const user = userName(name);
   const { out } = flags;
   if (out === undefined && flags.days !== undefined) {
-    throw new CommandError("usage", "--days is for a certificate, which needs --out <file>");
+    throw new CommandError("usage", "--days is for a certificate, which needs --out FILE");
   }
   const prefixes = prefixesOf(flags);
   const own = ownRoleChanges(user, prefixes);
@@ -328,7 +328,7 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
   const { printer } = context;
   if (own.length + grants.length === 0) {
     printer.note(
-      printer.hints.in(`It has no permissions yet: quorate user grant-role ${user} <role>`),
+      printer.hints.in(`It has no permissions yet: quorate user grant-role ${user} ROLE`),
     );
   }
   if (!isAuthEnabled) {

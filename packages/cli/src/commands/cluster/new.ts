@@ -65,7 +65,10 @@ function usage(what: string, ...remedies: string[]): CommandError {
 function checkFlags({ clusterId }: Request, options: NewOptions): void {
   if (!isIdentifier(clusterId)) {
     const rule = "1 to 64 characters (A-Z a-z 0-9 . _ -), starting with a letter or digit";
-    throw usage(`"${clusterId}" is not a cluster name of ${rule}`, "quorate new prod HOST…");
+    throw usage(
+      `"${clusterId}" is not a cluster name of ${rule}`,
+      "quorate new prod HOST1 HOST2 HOST3",
+    );
   }
   if (options.compose && options.kubernetes) throw usage("choose --compose or --kubernetes");
   if (options.image !== undefined && !/^\w[\w.:/@-]*$/u.test(options.image)) {

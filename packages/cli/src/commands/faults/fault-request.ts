@@ -78,7 +78,7 @@ export async function injectFaults(
   for (const { id, fault } of injections) printer.line(`${id} ${describeFault(fault)}.`);
   const crashing = injections.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
   const start =
-    crashing.length === 0 ? "" : `; after the crash: quorate start ${crashing.join(" ")}`;
+    crashing.length === 0 ? "" : `\nAfter the crash: quorate start ${crashing.join(" ")}`;
   const undo = printer.paint("dim", printer.hints.in(`Undo: quorate heal${start}`));
   printer.line(
     `The fault expires after ${formatDuration(ttlMs)}, or when the node exits.   ${undo}`,

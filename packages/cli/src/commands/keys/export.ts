@@ -53,7 +53,7 @@ async function exportKeys(
   if (file === "-") {
     if (flags.resume) {
       throw new CommandError("usage", "--resume needs the name of the file to continue", {
-        try: ["quorate export <file> --resume"],
+        try: ["quorate export FILE --resume"],
       });
     }
     const sink: ExportSink = { write: (text) => context.printer.flow(text) };

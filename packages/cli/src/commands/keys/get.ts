@@ -70,7 +70,7 @@ function notFound(key: Uint8Array, revision: number, staleMs: number | null): Co
       staleMs === null
         ? []
         : [`this was a stale read of one node's state, ${describeAge(staleMs)}`],
-    try: [`quorate put ${keyWords(key)} <value>`],
+    try: [`quorate put ${keyWords(key)} VALUE`],
   });
 }
 

@@ -170,7 +170,7 @@ class EtcdImport {
   #notes({ notes, users }: AccessPlan): string[] {
     const expired = `skipped ${counted(this.#expired, "key")} whose lease has ended meanwhile`;
     const passwords = this.#context.printer.hints.in(
-      "etcd does not reveal passwords, so the new users have none: quorate user passwd <user>",
+      "etcd does not reveal passwords, so the new users have none: quorate user passwd USER",
     );
     return [
       ...(this.#expired > 0 ? [expired] : []),
@@ -241,14 +241,14 @@ async function sourceSettings(
 function parseUrl(text: string): string {
   // The text is not quoted here, because it may hold a password.
   if (text.includes("@")) {
-    throw new CommandError("usage", "a URL of etcd takes no user", { try: ["--etcd-user <name>"] });
+    throw new CommandError("usage", "a URL of etcd takes no user", { try: ["--etcd-user NAME"] });
   }
   const url = /^https?:\/\/[^/?#]+\/?$/u.test(text) ? URL.parse(text) : null;
   if (url !== null) return url.origin;
   throw new CommandError("usage", `"${text}" is not a client URL of etcd`, {
     try: [
       "quorate import http://etcd1.example:2379,http://etcd2.example:2379",
-      "curl <url> | quorate import -   (for a file on a web server)",
+      "curl URL | quorate import -   (for a file on a web server)",
     ],
   });
 }

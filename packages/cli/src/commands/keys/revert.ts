@@ -171,7 +171,7 @@ class RevertRun {
     if (cause.code === "invalid" && this.#flags.to !== undefined) {
       return withNextStep(error, {
         why: "nothing was changed",
-        try: [this.#command("history", ""), this.#command("revert", "--to-rev <revision> ")],
+        try: [this.#command("history", ""), this.#command("revert", "--to-rev REVISION ")],
       });
     }
     if (cause.code !== "compacted") return error;
@@ -263,9 +263,9 @@ function noteSkips(printer: Printer, preview: RevertPreview): RevertStep[] {
     hasLeased ||= step.reason === "leased";
   }
   if (hasLeased) {
-    const byHand = `quorate get <key> --rev ${preview.toRevision}, then quorate put <key> <value> or quorate del <key>`;
+    const byHand = `quorate get KEY --rev ${preview.toRevision}`;
     printer.note(
-      `a key with a new lease is skipped, because it may be a lock. To set one by hand: ${printer.hints.in(byHand)}`,
+      `a key with a new lease is skipped, because it may be a lock. To put or delete one by hand, read its old value: ${printer.hints.in(byHand)}`,
     );
   }
   return skips;

@@ -105,7 +105,7 @@ async function runFor(
   const reason = code === exitCodeOf("interrupted") ? "interrupted" : "failed";
   throw new CommandError(reason, `${words.join(" ")} exited with code ${code}`, {
     why: [`it was handling a change at revision ${revision}`],
-    try: [`quorate watch --rev ${revision} …   (resumes at this change)`],
+    try: [`repeat this command with --rev ${revision}   (resumes at this change)`],
   });
 }
 

@@ -5,6 +5,7 @@ import { etcdctlExport } from "../../local-cluster/etcd-variables.ts";
 import { processFields, processTable } from "../../cluster/reports/nodes-table.ts";
 import type { Table } from "../../output/table.ts";
 import { findClusterFolder } from "../../target/resolve-target.ts";
+import { remedyLines } from "../../shell/pasted-steps.ts";
 
 const EXAMPLES = `
 Examples:
@@ -53,9 +54,8 @@ function ps(context: CommandContext, options: PsOptions): void {
     }
   }
   for (const { name, error } of unreadable) {
-    const remedies = printer.hints.in(error.remedies.join("   ·   "));
-    const next = remedies === "" ? "" : `   try: ${remedies}`;
-    printer.note(`${name}: ${[error.message, ...error.why].join("; ")}${next}`);
+    printer.note(`${name}: ${[error.message, ...error.why].join("; ")}`);
+    for (const line of remedyLines(error.remedies)) printer.note(printer.hints.in(line));
   }
   printer.document("ProcessList", {
     clusters: clusters.map((cluster) => ({

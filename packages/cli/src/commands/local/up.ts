@@ -106,7 +106,7 @@ async function checkModule(
   const app = given ?? old?.file.app;
   if (backup !== null) checkHasApp(backup, app);
   const ifKept = [
-    "repeat this command with --app <file>",
+    "repeat this command with --app FILE",
     "quorate down --purge   (deletes the cluster, with its --app)",
   ];
   await checkApp(app, given === undefined ? ifKept : []);
@@ -245,7 +245,7 @@ function printAccess({ printer }: CommandContext, { keyPath, file }: LocalCluste
     printer.line(`Credentials for an application:  ${add}`);
   }
   if (file.app !== undefined) {
-    printer.line(`Send a command to ${file.app}:  ${printer.hints.in("quorate apply <command>")}`);
+    printer.line(`Send a command to ${file.app}:  ${printer.hints.in("quorate apply COMMAND")}`);
   }
   const urls = httpAddressesOf(file).map((address) => `http://${address}`);
   if (urls.length > 0) printer.line(`/metrics, /livez and /readyz:  ${urls.join("  ")}`);
@@ -287,7 +287,7 @@ function printRunning(
   printAccess(context, cluster);
   const next = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
   const commands = next.map((words) => printer.hints.in(`quorate ${words}`));
-  printer.line(`Next:  ${commands.join("  ·  ")}`);
+  printer.line(["Next:", ...commands].join("\n  "));
   printer.document("UpResult", {
     name: cluster.name,
     directory: cluster.file.directory,

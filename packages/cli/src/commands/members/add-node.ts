@@ -49,7 +49,7 @@ export const ADD_AND_WAIT: AddNodeOptions = { learner: false, wait: true };
 
 /** Kills and deletes a node that the cluster did not accept, and so knows nothing about. */
 async function rollBackNode(cluster: LocalCluster, id: NodeId): Promise<void> {
-  await cluster.kill(id, "quorate add-node (rolled back)");
+  await cluster.kill(id, "the rollback of quorate add-node");
   cluster.removeNode(id, { wasMember: false, purge: true });
 }
 

@@ -57,7 +57,7 @@ async function check(
   if (target === null) {
     throw new CommandError("usage", `where is cluster ${key.clusterId}?`, {
       why: ["retire first checks that every member has the new CA"],
-      try: ["add --config <folder>/quorate.json", "add --endpoints <host:port>", force],
+      try: ["add --config FOLDER/quorate.json", "add --endpoints HOST:PORT", force],
     });
   }
   const members = await askMembers(context, target, () => true);

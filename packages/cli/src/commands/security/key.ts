@@ -84,7 +84,7 @@ async function create({ printer }: CommandContext, name: string, clusterId: stri
   );
   printSteps(printer, [
     "Copy it to every host, and restart the nodes one at a time with --cluster-key.",
-    `quorate secure --credentials ${quoteForShell(path)} --endpoints <host:port>`,
+    `quorate secure --credentials ${quoteForShell(path)} --endpoints HOST:PORT`,
   ]);
   printer.document("KeyCreateResult", { ...keyFields(file), isChanged });
 }
@@ -112,7 +112,7 @@ function stepsAfterRotation(file: KeyFile, isLocal: boolean): string[] {
   return [
     ...(isLocal ? [] : [copyStep(file, "every host, in any order")]),
     `quorate key status${file.argument} --wait`,
-    `${credentialsStep("<user>")}   (for each user with a certificate)`,
+    `${credentialsStep("USER")}   (for each user with a certificate)`,
     `quorate key retire${file.argument}`,
   ];
 }

@@ -66,7 +66,7 @@ function targetWithTls(context: CommandContext): Target {
   if (connectionSettings().credentials !== false) return target;
   throw new CommandError("usage", "secure needs the cluster key, or credentials from your own CA", {
     why: ["every node needs --cluster-key first: see docs/guides/certificates.md"],
-    try: ["add --credentials <file>", "quorate key create cluster.key --cluster-id <id>"],
+    try: ["add --credentials FILE", "quorate key create cluster.key --cluster-id ID"],
   });
 }
 
@@ -111,7 +111,7 @@ function obstaclesIn(members: readonly MemberSecurity[]): string[] {
 }
 
 function refusal(members: readonly MemberSecurity[], isReached: boolean): CommandError {
-  const forClients = "quorate user add <name> --out <file>   (for each client)";
+  const forClients = "quorate user add NAME --out FILE   (for each client)";
   return new CommandError("checkFailed", "nothing was changed: TLS would lock someone out", {
     why: obstaclesIn(members),
     try: [

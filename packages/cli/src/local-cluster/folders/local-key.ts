@@ -14,7 +14,7 @@ export function refuseOtherKey(cluster: ClusterFile): void {
     `${path} already exists, and belongs to another cluster`,
     {
       why: ["nothing was started"],
-      try: ["repeat this command with --dir <a new or empty folder>"],
+      try: ["repeat this command with --dir FOLDER, which must be new or empty"],
     },
   );
 }

@@ -21,7 +21,7 @@ export function directoryArgument(text: string): string {
 function refuse(directory: string, why: string): never {
   throw new CommandError("localConflict", `${directory} cannot hold the nodes of a new cluster`, {
     why: [why, "nothing was started"],
-    try: ["repeat this command with --dir <a new or empty folder>", "quorate ps -a"],
+    try: ["repeat this command with --dir FOLDER, which must be new or empty", "quorate ps -a"],
   });
 }
 

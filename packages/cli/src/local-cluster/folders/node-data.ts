@@ -85,7 +85,7 @@ function allGone(cluster: ClusterFile): CommandError {
   const what = realPathOf(directory) === null ? "does not exist" : "contains none of its nodes";
   return new CommandError("failed", `the data of cluster "${name}" is gone: ${directory} ${what}`, {
     why: ["it was moved or deleted, or its disk is not mounted"],
-    try: [`quorate up --name ${name} --dir <folder>   (where its folder "nodes" is now)`],
+    try: [`quorate up --name ${name} --dir FOLDER   (where its folder "nodes" is now)`],
   });
 }
 

@@ -159,7 +159,7 @@ function lostError(folder: string, name: string, damage: DamagedFileError): Dama
     try: hasNodes
       ? [`restore ${description} from a backup`]
       : [
-          `quorate up --name ${name} --dir <folder>   (if its nodes are elsewhere)`,
+          `quorate up --name ${name} --dir FOLDER   (if its nodes are elsewhere)`,
           `quorate down --purge --name ${name}   (there is no data here)`,
         ],
     cause: damage,

@@ -139,7 +139,7 @@ export function explainRefusal(error: unknown): unknown {
   if (isAboutLogin) {
     return new CommandError("denied", what, {
       try: [
-        "--etcd-user <name>, with its password in QUORATE_ETCD_PASSWORD",
+        "--etcd-user NAME, with its password in QUORATE_ETCD_PASSWORD",
         "https:// with --etcd-cacert, --etcd-cert and --etcd-key",
       ],
     });
