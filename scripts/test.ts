@@ -30,7 +30,7 @@ and --since also select slow tests. Checks that take longer are proofs: see npm 
   --update        rewrite the expected output of scenarios; review the diff afterwards
   --help          show this help
 
-  npm test -- raft              the tests with "raft" in their path
+  npm test -- raft
   npm test -- --fast --changed
   npm test -- paper --name "§5.4"
   npm test -- --update scenarios

@@ -21,7 +21,8 @@ Checks the sources. It writes nothing except the compiler's output in dist/. Ste
   dead-code  knip: unused exports, files and dependencies
   documents  links and anchors resolve; each document has one title; the generated pages match the
              code; the commands, flags, settings and variables in the manual exist; the README's
-             figures match the performance page
+             figures match the performance page; shell blocks, examples in help and suggested
+             commands can be pasted into bash and zsh
   rules      docs/internals/raft-rules.md lists the code and the tests for each rule
   leftovers  no to-do notes and no vague file names
 
@@ -52,10 +53,12 @@ const STEPS: Readonly<Record<string, Check>> = {
   "dead-code": () => faultsOf(`${BIN}/knip`, ["--no-progress"]),
   documents: async () => {
     const { checkManualNames } = await import("./verify/manual-names.ts");
+    const { checkPastedCommands } = await import("./verify/pasted-commands.ts");
     const faults = [
       await checkDocuments(),
       await (await loadPages()).checkGeneratedPages(),
       await checkManualNames(),
+      await checkPastedCommands(),
       checkFigures(),
       checkLayersPage(),
     ];
