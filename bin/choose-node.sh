@@ -6,8 +6,10 @@
 # A file can be executable and still not run: a build for glibc on Alpine, for example.
 # The minimum is also in start.js.
 is_usable() {
+  node_reply=
   [ -x "$1" ] || return 1
-  case $("$1" --version 2>/dev/null </dev/null) in
+  node_reply=$("$1" --version 2>/dev/null </dev/null)
+  case $node_reply in
     v2[4-9].* | v[3-9][0-9].* | v[1-9][0-9][0-9].*) return 0 ;;
   esac
   return 1
@@ -36,8 +38,16 @@ while :; do
   folder=${folder%/*}
 done
 
-machine_node=$(command -v node)
-is_usable "$machine_node" && exec "$machine_node" $node_flags "$0" "$@"
+# The first on the PATH that runs at all: npx puts a project's own first, even if it cannot run.
+machine_node=
+unsearched=${PATH:-}:
+while [ -n "$unsearched" ] && [ -z "$machine_node" ]; do
+  folder=${unsearched%%:*}
+  unsearched=${unsearched#*:}
+  node=${folder:-.}/node
+  is_usable "$node" && exec "$node" $node_flags "$0" "$@"
+  machine_node=${node_reply:+$node}
+done
 
 # A relative XDG_CACHE_HOME is invalid, and would put a copy in every working directory.
 case ${XDG_CACHE_HOME:-} in
@@ -51,6 +61,10 @@ done
 
 if [ -z "$machine_node" ]; then
   echo "error: quorate finds no Node.js" >&2
+  if command -v node >/dev/null; then
+    printf '  why:  the one on the PATH does not run: %s\n' "$(node --version 2>&1 </dev/null)" >&2
+    echo "        On Debian and Ubuntu, Node.js 25 and newer need the package libatomic1." >&2
+  fi
   echo "  try:  put Node.js 24 or newer on the PATH, or set QUORATE_NODEJS to its path" >&2
   exit 127
 fi

@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 
+import { INSTALL_NODE, isLinuxWithoutGlibc, suggestRemedy } from "./prerequisites.js";
 import { NODE_NEEDED, report } from "./start.js";
 
 const UNFINISHED = "unfinished-";
@@ -12,10 +13,8 @@ const UNFINISHED = "unfinished-";
 /** No download takes this long, so an older unfinished one belongs to a process that was killed. */
 const ABANDONED_MS = 24 * 60 * 60 * 1000;
 
-const INSTALL = "install Node.js 24 or newer, or set QUORATE_NODEJS to the path of one";
-
 class FetchError extends Error {
-  constructor(why, remedy = INSTALL) {
+  constructor(why, remedy = INSTALL_NODE) {
     super(why);
     this.remedy = remedy;
   }
@@ -30,16 +29,14 @@ function findPin() {
     .map((line) => line.split(" "))
     .find(([name]) => name.endsWith(`-${platform}`));
   if (pin === undefined) throw new FetchError(`there is none to download for ${platform}`);
-  if (process.platform === "linux" && !hasGlibc()) {
-    throw new FetchError("there is none to download for a Linux without glibc, such as Alpine");
+  if (isLinuxWithoutGlibc()) {
+    throw new FetchError(
+      "there is none to download for a Linux without glibc, such as Alpine",
+      suggestRemedy(""),
+    );
   }
   const [name, version, integrity] = pin;
   return { name, version, integrity, spec: `${name}@${version}` };
-}
-
-function hasGlibc() {
-  process.report.excludeNetwork = true;
-  return process.report.getReport().header.glibcVersionRuntime !== undefined;
 }
 
 /** Runs a program. Returns null if it succeeds, or else the start of its complaint. */
@@ -68,7 +65,7 @@ function download({ spec, integrity }, work) {
     "--fetch-retry-maxtimeout=2000",
   ]);
   if (failure !== null) {
-    const remedy = `run it again when npm can reach its registry,\n        or ${INSTALL}`;
+    const remedy = `run it again when npm can reach its registry,\n        or ${INSTALL_NODE}`;
     throw new FetchError(`npm could not download ${spec}:\n        ${failure}`, remedy);
   }
   const tarball = join(work, `${spec.replace("@", "-")}.tgz`);
@@ -129,7 +126,7 @@ function fetchNode(folder) {
   // One that does not run stays, so that every command does not download it again.
   const failure = failureOf(node, ["--version"]);
   if (failure === null) return node;
-  const remedy = `${INSTALL};\n        to download it again, delete ${home}`;
+  const remedy = `${suggestRemedy(failure)};\n        to download it again, delete ${home}`;
   throw new FetchError(`the one that was downloaded does not run here: ${failure}`, remedy);
 }
 
@@ -139,6 +136,7 @@ try {
   process.stdout.write(fetchNode(process.argv[2]));
 } catch (error) {
   if (!(error instanceof FetchError) && error.syscall === undefined) throw error;
-  const remedy = error.remedy ?? `set XDG_CACHE_HOME to a writable folder,\n        or ${INSTALL}`;
+  const remedy =
+    error.remedy ?? `set XDG_CACHE_HOME to a writable folder,\n        or ${INSTALL_NODE}`;
   report({ what: NODE_NEEDED, why: error.message, remedy });
 }

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { useCompileCache } from "./compile-cache.js";
 
 /** Also in choose-node.sh. */
-const NODE_MAJOR_MIN = 24;
+export const NODE_MAJOR_MIN = 24;
 
 export const NODE_NEEDED = `quorate needs Node.js ${NODE_MAJOR_MIN} or newer, this is ${process.version}`;
 

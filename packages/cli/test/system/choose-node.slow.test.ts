@@ -16,6 +16,8 @@ import { REPOSITORY } from "./manual.ts";
 const PACKAGE = `node-${process.platform}-${process.arch}`;
 const VERSION = "99.0.0";
 const MISSING_LOADER = "#!/lib64/ld-linux-absent.so.2\n";
+const MISSING_LIBRARY = `#!/bin/sh
+echo "node: error while loading shared libraries: libatomic.so.1: cannot open" >&2; exit 127\n`;
 
 /** Stands for the command: it prints which Node.js was chosen, its arguments and its input. */
 const PROGRAM = `import { readFileSync } from "node:fs";
@@ -149,6 +151,17 @@ test("launcher: it prefers the named Node.js, then one beside the package, then 
   assert.equal(machine.downloads, 0);
 });
 
+test("launcher: a Node.js on the PATH that cannot run is skipped, or reported if it is the only one", async (context) => {
+  const machine = await Machine.prepare(context);
+  const broken = dirname(machine.write("node_modules/.bin/node", MISSING_LIBRARY));
+  fs.symlinkSync("/bin/sh", join(broken, "sh"));
+  const working = dirname(machine.write("path/node", nodeCalled("machine", "24.0.0")));
+  assert.deepEqual(await machine.quorate({ PATH: `${broken}:${working}` }), ranOn("machine"));
+  const { code, errors } = await machine.quorate({ PATH: broken });
+  assert.equal(code, 127);
+  assert.match(errors, /libatomic\.so\.1.*package libatomic1/su);
+});
+
 test("launcher: two commands download at once from the project's registry, and a third does not", async (context) => {
   const machine = await Machine.prepare(context);
   const abandoned = dirname(machine.write(`.cache/quorate/node-${VERSION}/unfinished-1/part`, ""));
@@ -183,8 +196,8 @@ test("launcher: a download that is forbidden, fails or was altered leaves nothin
 
 test("launcher: a download that does not run on this machine is not repeated", async (context) => {
   const machine = await Machine.prepare(context);
-  machine.pin(machine.publish(MISSING_LOADER));
-  assertRefused(await machine.quorate(), /does not run here/u);
+  machine.pin(machine.publish(MISSING_LIBRARY));
+  assertRefused(await machine.quorate(), /does not run here.*apt-get install libatomic1/su);
   assertRefused(await machine.quorate(), /does not run here/u);
   assert.equal(machine.downloads, 1);
 });

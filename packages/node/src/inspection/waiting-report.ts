@@ -1,5 +1,6 @@
 import type { Reservation } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
+import type { Database } from "better-sqlite3";
 
 import type { StoredRecord } from "../storage/directory/blank-directory.ts";
 import { readStoredRecord, WAITING_FILE } from "../storage/directory/blank-directory.ts";
@@ -46,14 +47,15 @@ function adviceFor(reservation: Reservation | undefined): string {
 
 function readCopy(directory: StoppedDirectory): StoredRecord | null {
   const path = directory.copy(WAITING_FILE, ["-journal"]);
-  const database = new SqliteDatabase(path);
+  let database: Database | null = null;
   try {
+    database = new SqliteDatabase(path);
     // A node that was killed at its first start may not have created the table.
     const isEmpty = database.prepare("SELECT 1 FROM sqlite_master").get() === undefined;
     return isEmpty ? null : readStoredRecord(database, directory.path);
   } catch (error) {
     throw directory.explain(fromSystemError(path, "reading it", error));
   } finally {
-    database.close();
+    database?.close();
   }
 }

@@ -18,3 +18,20 @@ test("fromSystemError: denied access has a remedy even if no folder shows its ow
   });
   assert.match(fromSystemError("data/n1", "reading", denied).remedy, /give this user read/u);
 });
+
+test("fromSystemError: a SQLite binary that does not load names glibc 2.34, and not the disk", () => {
+  for (const [code, reason, advice] of [
+    ["ERR_DLOPEN_FAILED", "libc.so.6: version `GLIBC_2.33' not found", /newer system/u],
+    ["ERR_DLOPEN_FAILED", "libstdc++.so.6: version `GLIBCXX_3.4.29' not found", /newer system/u],
+    ["ERR_DLOPEN_FAILED", "linux-x64.node: file too short", /Install Quorate again/u],
+    ["MODULE_NOT_FOUND", "Cannot find module 'better_sqlite3.node'", /Install Quorate again/u],
+  ] as const) {
+    const error = fromSystemError("data", "opening it", Object.assign(new Error(reason), { code }));
+    assert.equal(error.code, "io");
+    assert.ok(error.verb.includes(reason));
+    assert.match(error.remedy, advice);
+    assert.match(error.message, /glibc 2\.34/u);
+    assert.doesNotMatch(error.message, /disk/u);
+  }
+  assert.match(fromSystemError("data", "opening it", systemError("EIO")).remedy, /Check the disk/u);
+});

@@ -111,6 +111,23 @@ export function damaged(subject: string, what: string, cause?: unknown): Storage
   );
 }
 
+function sqliteNotLoaded(path: string, cause: unknown): StorageError {
+  const [reason = ""] = describeCause(cause).split("\n");
+  const isSystemOld = /version .(?:GLIBC|CXXABI)/u.test(reason);
+  return new StorageError(
+    {
+      code: "io",
+      subject: path,
+      verb: `was not opened, because SQLite's binary ${isSystemOld ? "needs glibc 2.34 and the libstdc++ of GCC 11, or newer" : "cannot be loaded"} (${reason})`,
+      remedy: isSystemOld
+        ? "Run Quorate on a newer system or in a container, such as Debian 12, Ubuntu 22.04 or RHEL 9"
+        : "Install Quorate again, in a place that is not mounted noexec. It needs macOS, or Linux " +
+          "with libstdc++ and either musl or glibc 2.34 or newer, on x64 or arm64",
+    },
+    { cause },
+  );
+}
+
 /**
  * Converts a SQLite or file system error on `path` into a StorageError.
  *
@@ -121,6 +138,10 @@ export function fromSystemError(path: string, doing: string, error: unknown): St
   if (error instanceof StorageError) return error;
   const code = errorCode(error) ?? "";
   const options = { cause: error };
+  // SQLite's binary is loaded when the first database is opened.
+  if (code === "ERR_DLOPEN_FAILED" || code === "MODULE_NOT_FOUND") {
+    return sqliteNotLoaded(path, error);
+  }
   // SQLITE_ERROR: one of our statements does not match the tables in the file.
   const isUnreadable = code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB";
   if (isUnreadable || code === "SQLITE_ERROR") {
