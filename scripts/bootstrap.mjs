@@ -1,13 +1,27 @@
 // The entry point on a bare machine. This is the only script that must run on an old Node (20 or
 // newer), so it is plain JavaScript without dependencies. It installs what is missing, builds what
 // changed, and hands over to the pinned Node in node_modules.
+//
+// Installing, compiling and bundling each end by saving an inventory of their files. A step whose
+// inventory is missing or no longer matches starts from scratch, whatever caused the difference.
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { readFile, rm, symlink, writeFile } from "node:fs/promises";
+import {
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { constants } from "node:os";
 import { dirname, delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isLinuxWithoutGlibc } from "../bin/prerequisites.js";
+import { Inventory } from "./bootstrap/inventory.mjs";
+import { linkLaunchers, linkNode, repairScripts } from "./bootstrap/programs.mjs";
+import { StepError } from "./bootstrap/step-error.mjs";
 import { takeLock } from "./build-lock.mjs";
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -15,15 +29,23 @@ const MODULES = join(ROOT, "node_modules");
 const BIN = join(MODULES, ".bin");
 const NODE = join(BIN, "node");
 const LOCK = join(ROOT, ".quorate", "bootstrap.lock");
-const STAMP = join(MODULES, ".quorate-installed");
+const PNPM_FOLDER = ".quorate/pnpm";
 const NODE_MAJOR_MIN = 20;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 const SOURCE = "--conditions=@quorate/source";
 const TSC = join(MODULES, "typescript", "bin", "tsc");
-const PROGRAMS = ["quorate", "quorated"];
 const PROJECTS = ["wire", "client", "checker", "node", "cli", "sim"].map(
   (name) => `packages/${name}`,
 );
+const WORKSPACES = ["", "scripts", "packages/testkit", ...PROJECTS];
+const COMPILER_STATE = [...PROJECTS, "packages/node/dist/raft"].map(
+  (folder) => `${folder}/tsconfig.tsbuildinfo`,
+);
+
+const installed = new Inventory(ROOT, "node_modules/.quorate-installed");
+// An editor or a developer may run the compiler too.
+const compiled = new Inventory(ROOT, ".quorate/inventory/compiled.json", { ignoresSizes: true });
+const bundled = new Inventory(ROOT, ".quorate/inventory/bundled.json");
 
 const HELP = `Usage: npm start | npm test | npm run build | verify | fix [-- arguments]
    or: npm run simulate | fuzz | chaos | mutants | prove | bench [-- arguments]
@@ -33,7 +55,7 @@ Installs what is missing (pnpm and Node come from the npm registry), builds what
 
   start      starts a local cluster of three nodes; on a terminal, opens the dashboard.
              Arguments go to \`quorate up\`: npm start -- -n 5
-  test       runs every test. To run only some, see npm test -- --help
+  test       runs the main tests. For fewer or more, see npm test -- --help
   build      only installs and builds
   verify     checks format, lint, types, the core's isolation, dead code and documents
   fix        formats, applies lint's automatic fixes, and regenerates the generated pages
@@ -44,15 +66,6 @@ Installs what is missing (pnpm and Node come from the npm registry), builds what
   prove      runs all of these proofs, in full or in part: npm run prove -- --help
   bench      benchmarks a cluster against other systems: npm run bench -- --help
 `;
-
-/** An error that an operator can act on: printed as what / why / try. */
-class StepError extends Error {
-  constructor(what, why, remedy) {
-    super(what);
-    this.why = why;
-    this.remedy = remedy;
-  }
-}
 
 function progress(text) {
   process.stderr.write(`${text}\n`);
@@ -105,9 +118,9 @@ function run(program, args) {
 }
 
 /** Runs a program quietly; resolves to its exit code and everything that it printed. */
-function capture(program, args) {
+function capture(program, args, cwd = ROOT) {
   return new Promise((resolve, reject) => {
-    const options = { cwd: ROOT, env: environment(), stdio: ["ignore", "pipe", "pipe"] };
+    const options = { cwd, env: environment(), stdio: ["ignore", "pipe", "pipe"] };
     const started = track(spawn(program, args, options), false);
     const chunks = [];
     started.stdout.on("data", (chunk) => chunks.push(chunk));
@@ -129,108 +142,177 @@ async function exclusively(action) {
   }
 }
 
-/** A hash of everything that the installation depends on. */
-async function fingerprint() {
-  const hash = createHash("sha256").update(`${process.platform} ${process.arch}`);
-  const manifests = ["", "scripts", "packages/testkit", ...PROJECTS].map((folder) =>
-    join(folder, "package.json"),
-  );
-  for (const file of ["pnpm-lock.yaml", "pnpm-workspace.yaml", ...manifests]) {
-    hash.update(file).update(await readFile(join(ROOT, file)));
-  }
+function remove(path) {
+  rmSync(join(ROOT, path), { recursive: true, force: true, maxRetries: 3 });
+}
+
+function listFolder(folder) {
+  return readdirSync(join(ROOT, folder)).map((name) => `${folder}/${name}`);
+}
+
+function hashFiles(files) {
+  const hash = createHash("sha256");
+  for (const file of files) hash.update(file).update(readFileSync(join(ROOT, file)));
   return hash.digest("hex");
 }
 
-async function isInstalled(wanted) {
-  const stamp = await readFile(STAMP, "utf8").catch(() => null);
-  const programs = PROGRAMS.map((name) => join(BIN, name));
-  const projects = PROJECTS.map((project) => join(ROOT, project, "node_modules"));
-  const needed = [NODE, TSC, ...programs, ...projects];
-  return stamp === wanted && needed.every((path) => existsSync(path));
+/** Everything that the installation depends on. */
+function installInputs() {
+  const manifests = WORKSPACES.map((folder) => join(folder, "package.json"));
+  return `${nativePlatform()} ${hashFiles(["pnpm-lock.yaml", "pnpm-workspace.yaml", ...manifests])}`;
 }
 
-async function install() {
-  const wanted = await fingerprint();
-  if (await isInstalled(wanted)) return;
+function nativePlatform() {
+  return `${process.platform}-${process.arch}${isLinuxWithoutGlibc() ? "-musl" : ""}`;
+}
+
+/** The entries of each node_modules, which may itself be a mount point. A link is not followed. */
+function listModules() {
+  return WORKSPACES.map((folder) => join(folder, "node_modules"))
+    .flatMap((folder) => {
+      const isFolder = lstatSync(join(ROOT, folder), { throwIfNoEntry: false })?.isDirectory();
+      return isFolder ? listFolder(folder) : [folder];
+    })
+    .filter((path) => !path.endsWith("/.cache"));
+}
+
+/** Leaves out pnpm's state, which any of its commands may rewrite, and the link to the chosen Node. */
+function listInstalled() {
+  return listModules()
+    .flatMap((path) => (/\/\.(?:bin|pnpm)$/u.test(path) ? listFolder(path) : [path]))
+    .filter((path) => !/\/(?:\.[^/]*|lock\.yaml|\.bin\/node)$/u.test(path));
+}
+
+async function runInstaller(program, args, cwd = ROOT) {
+  const what = "could not install the dependencies";
+  const { code, text } = await capture(program, args, cwd).catch((error) => {
+    throw new StepError(
+      what,
+      error.message,
+      "check that npm is installed and reaches its registry",
+    );
+  });
+  if (code === 0) return;
+  const remedy = /ERR_PNPM_\w*LOCKFILE/u.test(text)
+    ? `undo the changes to package.json and pnpm-lock.yaml, or keep them: npx ${pinnedPnpm()} install`
+    : "check the network and the free disk space, then try again";
+  throw new StepError(what, text.split("\n").slice(-20).join("\n        "), remedy);
+}
+
+function pinnedPnpm() {
+  return JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).packageManager;
+}
+
+/** Not through npx, which would keep using a copy that an interrupted run left incomplete. */
+async function fetchPnpm() {
+  const name = `@pnpm/exe.${nativePlatform()}`;
+  const folder = join(ROOT, PNPM_FOLDER);
+  remove(PNPM_FOLDER);
+  mkdirSync(folder);
+  writeFileSync(join(folder, "package.json"), "{}");
+  // It may name the user's registry.
+  symlinkSync(join(ROOT, ".npmrc"), join(folder, ".npmrc"));
+  const args = [
+    "install",
+    pinnedPnpm().replace("pnpm", name),
+    "--prefer-offline",
+    "--ignore-scripts",
+    "--no-audit",
+    // These are inherited from the npm command that runs this script.
+    "--global=false",
+    "--location=project",
+    "--dry-run=false",
+    "--package-lock-only=false",
+    "--include=dev",
+    "--include=optional",
+  ];
+  await runInstaller("npm", args, folder);
+  return join(folder, "node_modules", name, "pnpm");
+}
+
+function chooseNode() {
+  const notice = linkNode(ROOT, process.env);
+  if (notice !== null) progress(notice);
+}
+
+async function install(inputs) {
   const began = performance.now();
   progress("Installing dependencies (about ten seconds the first time)…");
-  const { packageManager } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
-  const command = ["-y", packageManager, "install", "--frozen-lockfile", "--ignore-scripts"];
-  const { code, text } = await capture("npx", command).catch((error) => {
-    throw new StepError("could not start npx", error.message, "install npm, then try again");
-  });
-  if (code !== 0) {
-    const tail = text.split("\n").slice(-12).join("\n        ");
-    const again = `npx ${command.join(" ")}`;
-    throw new StepError(
-      "could not install the dependencies",
-      tail,
-      `${again}   (shows the full output)`,
-    );
+  installed.discard();
+  // npm would run on it, and it may be what is damaged.
+  remove("node_modules/.bin/node");
+  const pnpm = await fetchPnpm();
+  for (const path of listModules()) remove(path);
+  await runInstaller(pnpm, [
+    "install",
+    "--frozen-lockfile",
+    "--ignore-scripts",
+    // The build needs all packages in this layout, whatever the user's settings are.
+    "--prod=false",
+    "--optional",
+    "--node-linker=isolated",
+  ]);
+  remove(PNPM_FOLDER);
+  linkLaunchers(ROOT);
+  chooseNode();
+  // Their binaries are optional dependencies, which pnpm skips if the download fails.
+  for (const tool of ["tsc", "rolldown"]) {
+    await runInstaller(join(ROOT, "scripts/node_modules/.bin", tool), ["--version"]);
   }
-  await linkNode();
-  await linkPrograms();
-  await writeFile(STAMP, wanted);
+  installed.save(listInstalled(), inputs);
   progress(`Installed in ${seconds(began)}.`);
 }
 
-/** Makes `npx quorate` run the same program in a clone as in an installed package. */
-async function linkPrograms() {
-  for (const name of PROGRAMS) await link(`../../bin/${name}.js`, join(BIN, name));
+async function runBuilder(args) {
+  const { code, text } = await capture(NODE, args);
+  if (code === 0) return;
+  throw new StepError("the build failed", text, "fix the errors above, then npm run build");
 }
 
-/**
- * The pinned Node is a dependency of the scripts, because one of the root would be installed into
- * every user's project. These links put it where the steps and the programs in bin/ look for it.
- */
-async function linkNode() {
-  const { optionalDependencies } = JSON.parse(readFileSync(join(ROOT, "scripts/package.json")));
-  const name = Object.keys(optionalDependencies).find((candidate) =>
-    existsSync(join(ROOT, "scripts/node_modules", candidate, "bin/node")),
-  );
-  if (name === undefined) {
-    const why = `none was installed for ${process.platform}-${process.arch}`;
-    throw new StepError("the pinned Node is missing", why, "use Linux or macOS, on x64 or arm64");
+async function bundle(installation) {
+  const sources = ["scripts/bundle.ts", ...listFolder("scripts/bundle"), ...COMPILER_STATE];
+  const inputs = `${installation} ${hashFiles(sources)}`;
+  if (bundled.isIntact(inputs)) return;
+  bundled.discard();
+  await runBuilder(["scripts/bundle.ts"]);
+  bundled.save(["dist"], inputs);
+}
+
+/** Runs `action`, which compiles. If earlier output is damaged, the compiler starts from scratch. */
+async function withCompiledFiles(action) {
+  const isFresh = !compiled.isIntact();
+  if (isFresh) {
+    compiled.discard();
+    // The bundler writes into these folders too.
+    bundled.discard();
+    for (const file of COMPILER_STATE) remove(file);
   }
-  await link(`../scripts/node_modules/${name}`, join(MODULES, name));
-  await link(`../${name}/bin/node`, NODE);
-}
-
-async function link(target, path) {
-  await rm(path, { force: true });
-  await symlink(target, path);
-}
-
-/** Whether something was compiled or installed since the programs were bundled. */
-function isBundleOld() {
-  const changedAt = (path) => statSync(join(ROOT, path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const bundledAt = Math.min(
-    changedAt("dist/quorate.js"),
-    changedAt("packages/client/dist/client.js"),
-  );
-  const compiled = [...PROJECTS, "packages/node/dist/raft", "packages/wire/dist/etcd"].map(
-    (p) => `${p}/tsconfig.tsbuildinfo`,
-  );
-  return [
-    "node_modules/.quorate-installed",
-    "scripts/bundle.ts",
-    ...readdirSync(join(ROOT, "scripts/bundle")).map((name) => `scripts/bundle/${name}`),
-    ...compiled,
-  ].some((path) => changedAt(path) > bundledAt);
-}
-
-/** Brings every dist/ up to date; the compiler itself knows what changed. */
-async function build() {
-  const began = performance.now();
-  const isFirst = !existsSync(join(ROOT, "packages/cli/dist"));
-  if (isFirst) progress("Building…");
-  const compiled = await capture(NODE, [TSC, "-b", ...PROJECTS]);
-  const isDone = compiled.code !== 0 || !isBundleOld();
-  const { code, text } = isDone ? compiled : await capture(NODE, ["scripts/bundle.ts"]);
-  if (code !== 0) {
-    throw new StepError("the build failed", text, "fix the errors above, then npm run build");
+  try {
+    return await action(isFresh);
+  } finally {
+    compiled.save(PROJECTS.map((project) => `${project}/dist`));
   }
-  if (isFirst) progress(`Built in ${seconds(began)}.`);
+}
+
+/** Brings every dist/ up to date; the compiler itself knows which sources changed. */
+function build(installation) {
+  return withCompiledFiles(async (isFresh) => {
+    const began = performance.now();
+    if (isFresh) progress("Building…");
+    await runBuilder([TSC, "-b", ...PROJECTS]);
+    await bundle(installation);
+    if (isFresh) progress(`Built in ${seconds(began)}.`);
+  });
+}
+
+async function prepare(step) {
+  repairScripts(ROOT);
+  const inputs = installInputs();
+  if (installed.isIntact(inputs)) chooseNode();
+  else await install(inputs);
+  // verify and fix must work on sources that do not compile: they report that themselves.
+  if (step === "verify") await withCompiledFiles(() => capture(NODE, [TSC, "-b", ...PROJECTS]));
+  else if (step !== "fix") await build(inputs);
 }
 
 /** Whether this process is PID 1 of a container, or npm is and waits for this process. */
@@ -315,11 +397,7 @@ async function main([step, ...args]) {
     const why = `this is Node ${process.versions.node}; setup needs ${NODE_MAJOR_MIN} or newer`;
     throw new StepError("this Node is too old", why, "https://nodejs.org/en/download");
   }
-  await exclusively(async () => {
-    await install();
-    // verify and fix must work on sources that do not compile: they report that themselves.
-    if (step !== "verify" && step !== "fix") await build();
-  });
+  await exclusively(() => prepare(step));
   return STEPS[step](args);
 }
 
