@@ -1,4 +1,4 @@
-/** The root file system of a host with a real systemd: Debian, with as few packages as can boot. */
+/** The root file system of a host with a real systemd, and of the base image: Debian, with as few packages as can boot. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,11 +11,11 @@ export const ROOT_ARCHIVE: string = join(ROOT, "node_modules/.cache", `debian-${
 
 const TIMEOUT_MS = 600_000;
 
-function has(program: string): boolean {
+export function has(program: string): boolean {
   return spawnSync("sh", ["-c", `command -v ${program}`]).status === 0;
 }
 
-function missingTool(): string | null {
+export function missingSystemdTool(): string | null {
   if (process.getuid?.() !== 0) return "systemd-nspawn needs root";
   return has("systemd-nspawn") && (has("debootstrap") || existsSync(ROOT_ARCHIVE))
     ? null
@@ -24,13 +24,14 @@ function missingTool(): string | null {
 
 /** Why no host can boot a real systemd here, or null. */
 export function whyNoSystemd(): string | null {
-  const why = missingTool() ?? (existsSync(ROOT_ARCHIVE) ? null : `${ROOT_ARCHIVE} is missing`);
+  const why =
+    missingSystemdTool() ?? (existsSync(ROOT_ARCHIVE) ? null : `${ROOT_ARCHIVE} is missing`);
   return why === null ? null : `a real systemd: ${why}`;
 }
 
 /** Makes the archive unless it exists. Needs the network, so call it before entering namespaces. */
 export function makeDebianRoot(): void {
-  if (existsSync(ROOT_ARCHIVE) || missingTool() !== null) return;
+  if (existsSync(ROOT_ARCHIVE)) return;
   process.stdout.write(`Installing Debian ${SUITE} into ${ROOT_ARCHIVE}, once…\n`);
   mkdirSync(dirname(ROOT_ARCHIVE), { recursive: true });
   const root = mkdtempSync(join(tmpdir(), "quorate-debian-"));

@@ -8,9 +8,8 @@ import { report, ROOT, Terminal } from "./terminal.ts";
 import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 
 /**
- * Compose needs a container engine: the parts `tools` and `image` check what can be checked
- * without one. manual-hosts.slow.test.ts runs the appendix, the part `systemd` the steps on disks, and
- * the part `archiver` its section.
+ * manual-hosts.slow.test.ts runs the appendix, the part `systemd` the steps on disks, and the parts
+ * `compose` and `archiver` their sections.
  */
 const NOT_RUN = new Set([
   "Compose",
