@@ -220,7 +220,9 @@ function listLinux(): RunningProcess[] {
 
 function listWithPs(): RunningProcess[] {
   const args = ["-A", "-o", "pid=,stat=,ppid=,pgid=,lstart="];
-  const text = orElse(() => execFileSync("ps", args, { encoding: "utf8" }), "");
+  // Start times identify processes, so they must not change with the time zone.
+  const env = { ...process.env, TZ: "UTC0" };
+  const text = orElse(() => execFileSync("ps", args, { encoding: "utf8", env }), "");
   return text.split("\n").flatMap((line) => {
     const [pid, ...fields] = line.trim().split(/\s+/u);
     return ifRunning(Number(pid), fields, fields.slice(3).join(" "));

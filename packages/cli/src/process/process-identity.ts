@@ -35,12 +35,16 @@ function observeLinux(pid: number): ProcessObservation | null {
   return { startTime: `${systemBoot}/${startTicks}`, paused: state === "T" || state === "t" };
 }
 
-function observeWithPs(pid: number): ProcessObservation | null {
+/** Ends a start time from `ps`. Versions up to 0.4 recorded local times, without a suffix. */
+const UTC = " UTC";
+
+/** `ps` prints local times by default, which change when a laptop travels. */
+function observeWithPs(pid: number, inUtc: boolean): ProcessObservation | null {
   let text: string;
   try {
     text = execFileSync("ps", ["-o", "stat=,lstart=", "-p", String(pid)], {
       encoding: "utf8",
-      env: { ...process.env, LC_ALL: "C" },
+      env: { ...process.env, LC_ALL: "C", ...(inUtc ? { TZ: "UTC0" } : {}) },
       stdio: ["ignore", "pipe", "ignore"],
     }).trim();
   } catch {
@@ -48,12 +52,12 @@ function observeWithPs(pid: number): ProcessObservation | null {
   }
   const [state, ...startTime] = text.split(/\s+/u);
   if (state === undefined || startTime.length === 0 || state.startsWith("Z")) return null;
-  return { startTime: startTime.join(" "), paused: state.startsWith("T") };
+  return { startTime: startTime.join(" ") + (inUtc ? UTC : ""), paused: state.startsWith("T") };
 }
 
 /** Returns null if the process does not exist, or is a zombie whose threads have all exited. */
-export function observeProcess(pid: number): ProcessObservation | null {
-  return process.platform === "linux" ? observeLinux(pid) : observeWithPs(pid);
+export function observeProcess(pid: number, inUtc = true): ProcessObservation | null {
+  return process.platform === "linux" ? observeLinux(pid) : observeWithPs(pid, inUtc);
 }
 
 /** Machines can share a host name, and containers a boot id. On Linux, a start time begins with that id. */
@@ -75,7 +79,7 @@ export interface NotedProcess {
 export type ProcessState = "running" | "paused" | "gone" | "recycled";
 
 export function stateOfProcess(noted: NotedProcess): ProcessState {
-  const observed = observeProcess(noted.pid);
+  const observed = observeProcess(noted.pid, noted.startTime.endsWith(UTC));
   if (observed === null) return "gone";
   if (observed.startTime !== noted.startTime) return "recycled";
   return observed.paused ? "paused" : "running";

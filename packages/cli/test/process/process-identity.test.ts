@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { mkdirSync } from "node:fs";
@@ -122,4 +122,21 @@ test("process identity: a recycled pid is never signalled", async (context) => {
   assert.equal(observeProcess(foreign.pid)?.paused, false);
   assert.equal(exited, false);
   assert.equal(readRunFile(nodeDirectory)?.lastExit, null);
+});
+
+test("process identity: on macOS, it survives a change of time zone and an upgrade from 0.4", (t) => {
+  const env = { ...process.env, LC_ALL: "C", TZ: "CET-1" };
+  const ps = spawnSync("ps", ["-o", "lstart=", "-p", String(process.pid)], {
+    env,
+    encoding: "utf8",
+  });
+  if (ps.status !== 0) return t.skip("needs ps");
+  t.mock.property(process, "platform", "darwin");
+  t.mock.property(process, "env", env);
+  const released = { pid: process.pid, startTime: ps.stdout.trim().replaceAll(/\s+/gu, " ") };
+  assert.equal(stateOfProcess(released), "running");
+  const itself = noted(process.pid);
+  env.TZ = "EST5";
+  assert.equal(stateOfProcess(itself), "running");
+  assert.equal(stateOfProcess({ ...itself, startTime: "Thu Jan 1 00:00:00 1970 UTC" }), "recycled");
 });
