@@ -3,7 +3,7 @@ import { getEventListeners, setMaxListeners } from "node:events";
 import { mock } from "node:test";
 import { test } from "./scene.ts";
 
-const MANY = 30;
+const MANY = 12;
 
 /** In Node.js 20 a signal warns at its eleventh listener. In later releases it has no limit. */
 class Node20Controller extends AbortController {

@@ -26,6 +26,7 @@ test("signals: whatever ends it is named in its log", async (t) => {
   const cluster = await Daemons.start(t);
   const daemon = await cluster.leader();
   for (const signal of ["SIGQUIT", "SIGPWR", "SIGINT", "SIGTERM"] as const) {
+    if (signal === "SIGPWR" && process.platform !== "linux") continue;
     if (!daemon.isRunning) daemon.launch();
     await daemon.ready();
     assert.equal(await daemon.end(signal), 0, signal);

@@ -2,13 +2,12 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import type { Socket } from "node:net";
-import { connect } from "node:net";
 import { test } from "node:test";
 
 import type { HelloRefused } from "@quorate/wire";
 import { encodeFrame, HELLO_BODY_MAX_BYTES, PROTOCOL_VERSION } from "@quorate/wire";
 import { ConnectionError, dial, type DialOptions, listen, ListenError } from "@quorate/wire/net";
-import { GENEROUS_MS, steppedStack } from "../../../testkit/src/manual-time.ts";
+import { GENEROUS_MS, ManualTime, steppedStack } from "../../../testkit/src/manual-time.ts";
 import {
   connectTo,
   helloFrom,
@@ -172,21 +171,21 @@ test("listen: survives random bytes from many sockets", async (t) => {
 });
 
 test("listen: 1,000 sockets that send nothing cost little and are closed in time", async (t) => {
-  const stack = steppedStack(2);
-  const server = await host(t, { connectionsMax: 1100, helloTimeoutMs: 1500, stack });
+  const time = new ManualTime();
+  const server = await host(t, { connectionsMax: 1100, helloTimeoutMs: 1500, stack: time.stack });
   globalThis.gc?.();
   const before = process.memoryUsage().rss;
   const closed: Promise<unknown>[] = [];
   for (let i = 0; i < 1000; i += 1) {
-    const socket = connect({ host: "127.0.0.1", port: server.listener.port });
-    socket.on("error", () => undefined);
-    t.after(() => socket.destroy());
-    closed.push(once(socket, "close"));
+    // One at a time, because macOS queues only 128 connections for a port.
+    const socket = await rawSocket(t, server.listener.port);
+    closed.push(closeOf(socket));
     socket.resume();
   }
   await connectTo(t, server.address);
   const grownMiB = (process.memoryUsage().rss - before) / 2 ** 20;
 
+  time.pass(1500);
   await Promise.all(closed);
 
   t.diagnostic(`1,000 silent sockets, both ends in this process: ${grownMiB.toFixed(1)} MiB`);
