@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 
 import { op, QuorateClient } from "@quorate/client/lib";
-import { eventually } from "@quorate/testkit/eventually";
+import { eventually, until } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { startCluster } from "../../../node/src/embedding/start-cluster.ts";
@@ -159,8 +159,11 @@ test("history and undo, as commands", async (context) => {
     await eventually("a shortened history", isShort, 30_000);
     const { health, history } = JSON.parse(await succeed("status", "-o", "json"));
     assert.deepEqual([health, history.shortenedBy], ["healthy", "history-bytes"]);
-    const oldest = (await entries("large", "--diff")).at(-1);
-    assert.equal(oldest.isPrevCompacted, true);
+    // The first compaction may have come between the puts, and have kept the first of them.
+    await until(
+      "a compacted version of the key",
+      async () => (await entries("large", "--diff")).at(-1).isPrevCompacted === true,
+    );
   });
 
   await context.test("del: offers no undo if the revision before is compacted", async () => {

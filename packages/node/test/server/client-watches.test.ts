@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { ALL_KEYS, json, op, QuorateClient, type Watch } from "@quorate/client/lib";
-import { GENEROUS_MS } from "@quorate/testkit/eventually";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { leaderOf, localConfigs, startOne, startServers } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 
@@ -43,6 +43,8 @@ test("client: a watch tells each change once while every node is restarted under
     await servers[at]?.stop();
     servers[at] = await startOne(t, { ...config, bootstrap: false });
     await leaderOf(servers);
+    const wanted = written.length + 4;
+    await until("more writes", () => written.length >= wanted);
   }
   isOver = true;
   await writing;
