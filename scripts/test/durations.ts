@@ -12,7 +12,7 @@ export function longestFirst(files: readonly string[], known: Durations): string
 
 /** For a file that has never run here, as in a fresh clone. */
 function typicalSeconds(file: string): number {
-  const seconds = { fast: 0.5, main: 2, slow: 15, proof: 15 }[tierOf(file)];
+  const seconds = /\.slow\.|\/proof\//u.test(file) ? 15 : tierOf(file) === "fast" ? 0.5 : 2;
   return isSystemTest(file) ? seconds + 8 : seconds;
 }
 

@@ -7,10 +7,12 @@ import { resolve } from "node:path";
 import { suite } from "node:test";
 import { pathToFileURL } from "node:url";
 import { FileQueue } from "./file-queue.ts";
+import { reuseThreads } from "./reused-threads.ts";
 
 /** How long a handle that a test left open may keep this process, and so the run, from ending. */
 const LEFT_OPEN_MS = 10_000;
 
+reuseThreads("storage", "certificate");
 const queue = new FileQueue(process.argv[2] ?? "");
 for (const { file, temporaryFolder } of queue.take()) {
   process.env["TMPDIR"] = temporaryFolder;

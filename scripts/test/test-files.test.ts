@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { BUGS, LONG } from "../prove/proofs.ts";
 import { longestFirst, readDurations, saveDurations } from "./durations.ts";
-import { findTests, tierOf } from "./test-files.ts";
+import { findTests, isSystemTest, tierOf } from "./test-files.ts";
 
 const FAST = "packages/node/test/raft/new.test.ts";
 const MAIN = "packages/node/test/new-folder/new.test.ts";
@@ -13,7 +13,12 @@ const SYSTEM = "packages/cli/test/system/new.test.ts";
 const SLOW = "packages/cli/test/system/new.slow.test.ts";
 
 test("tiers: a new file has one by its path alone", () => {
-  assert.deepEqual([FAST, MAIN, SYSTEM, SLOW].map(tierOf), ["fast", "main", "main", "slow"]);
+  assert.deepEqual([FAST, MAIN, SYSTEM, SLOW].map(tierOf), ["fast", "main", "slow", "slow"]);
+});
+
+test("tiers: npm test keeps its three files with real daemons", async () => {
+  const system = (await findTests()).filter((file) => isSystemTest(file));
+  assert.equal(system.filter((file) => tierOf(file) === "main").length, 3);
 });
 
 test("proofs: each part of a path that they name selects a test file", async () => {

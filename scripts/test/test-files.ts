@@ -4,7 +4,7 @@ import { glob } from "node:fs/promises";
 /**
  * - `fast`: `npm test -- --fast`, and `npm test`.
  * - `main`: `npm test`.
- * - `slow`: `npm test -- --slow`, the second step of CI.
+ * - `slow`: `npm test -- --slow`, and `npm test -- --all` in CI.
  * - `proof`: plants bugs that the simulator and the fuzzer must find: `npm run prove -- bugs`.
  */
 export type Tier = "fast" | "main" | "slow" | "proof";
@@ -13,15 +13,17 @@ export type Tier = "fast" | "main" | "slow" | "proof";
 const TIERS: readonly (readonly [RegExp, Tier])[] = [
   [/\/proof\//u, "proof"],
   [/\.slow\.test\.ts$/u, "slow"],
-  [/\/system\//u, "main"],
+  // Real daemons are costly to start. These kill the leader, check durability and draw the dashboard.
+  [/\/system\/(?:first-cluster|failover|durability)\.test\.ts$/u, "main"],
+  [/\/system\//u, "slow"],
   [/^packages\/(?!node\/|sim\/)/u, "fast"],
   [/^packages\/node\/test\/(?:raft|paper|scenarios|driver|kv|service|transport|config)\//u, "fast"],
 ];
 
 const TEST_FILES = ["packages/*/test/**/*.test.ts", "scripts/**/*.test.ts"];
-/** Code that changes its process for other tests, or measures what they leave in it. */
+/** Code that changes its process for other tests, measures what they leave in it, or needs new threads. */
 const OWN_PROCESS =
-  /process\.(?:chdir|exit|memoryUsage|on)\(|process\.env\S* \??\??= |delete process\.env|mock\.timers|countAllocations\(/u;
+  /process\.(?:chdir|exit|memoryUsage|on)\(|process\.env\S* \??\??= |delete process\.env|once\("worker"|mock\.timers|countAllocations\(/u;
 
 /** The test files of all tiers, as sorted paths from the root. */
 export async function findTests(): Promise<string[]> {

@@ -1,5 +1,5 @@
 /* Issues one certificate, or creates one cluster key, and exits. */
-import { parentPort, workerData } from "node:worker_threads";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import {
   createClusterKey,
   issueNodeCertificate,
@@ -8,17 +8,24 @@ import {
 } from "@quorate/wire/pki";
 import type { CertificateOrder } from "./issue-on-thread.ts";
 
-const order = workerData as CertificateOrder | string;
-const result: Promise<unknown> =
-  typeof order === "string"
-    ? createClusterKey(order).then(serializeClusterKey)
-    : issueNodeCertificate(parseClusterKey(order.clusterKey), order.options);
-// No top-level await: V8 aborts the process if such a thread is ended at the wrong moment, as
-// `process.exit` may do (nodejs/node#62114).
-result.then(
-  (issued) => parentPort?.postMessage(issued),
-  (error: unknown) =>
-    process.nextTick(() => {
-      throw error;
-    }),
-);
+/** Exported so that tests can reuse the thread. */
+export function serve(port: MessagePort, order: CertificateOrder | string): void {
+  const result: Promise<unknown> =
+    typeof order === "string"
+      ? createClusterKey(order).then(serializeClusterKey)
+      : issueNodeCertificate(parseClusterKey(order.clusterKey), order.options);
+  // No top-level await: V8 aborts the process if such a thread is ended at the wrong moment, as
+  // `process.exit` may do (nodejs/node#62114).
+  result.then(
+    (issued) => {
+      port.postMessage(issued);
+      port.close();
+    },
+    (error: unknown) =>
+      process.nextTick(() => {
+        throw error;
+      }),
+  );
+}
+
+if (parentPort !== null) serve(parentPort, workerData as CertificateOrder | string);

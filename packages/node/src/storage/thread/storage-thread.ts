@@ -3,37 +3,42 @@
  * main thread only posts writes, and is notified when they are durable.
  */
 import { randomInt } from "node:crypto";
-import { parentPort, workerData } from "node:worker_threads";
+import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 
 import { assert } from "../../raft/index.ts";
 import { StorageLoop } from "./storage-loop.ts";
 import { RequestReceiver } from "./thread-channel.ts";
 import type { StorageReport, StorageThreadOptions } from "../contracts/thread-messages.ts";
 
-assert(parentPort !== null, "the storage thread is a worker thread");
-const port = parentPort;
-const { options, memory } = workerData as {
+interface ThreadData {
   readonly options: StorageThreadOptions;
   readonly memory: SharedArrayBuffer;
-};
-const requests = new RequestReceiver(port, memory);
-const loop = new StorageLoop(
-  {
-    report: (report: StorageReport) => {
-      const transfer = report.kind === "entries" ? [report.records.buffer as ArrayBuffer] : [];
-      // The most frequent report is sent as a bare number, which is faster to post than an object.
-      port.postMessage(report.kind === "durable" ? report.ticket : report, transfer);
-      if (report.kind === "closed") port.close();
+}
+
+/** Serves one database until it is closed. Exported so that tests can reuse the thread. */
+export function serve(port: MessagePort, { options, memory }: ThreadData): void {
+  const requests = new RequestReceiver(port, memory);
+  const loop = new StorageLoop(
+    {
+      report: (report: StorageReport) => {
+        const transfer = report.kind === "entries" ? [report.records.buffer as ArrayBuffer] : [];
+        // The most frequent report is sent as a bare number, which is faster to post than an object.
+        port.postMessage(report.kind === "durable" ? report.ticket : report, transfer);
+        if (report.kind === "closed") port.close();
+      },
+      takeWaiting: () => requests.take(),
+      nowMs: () => performance.now(),
+      random: { below: (bound) => randomInt(bound) },
+      after: (delayMs, fn) => {
+        const timeout = setTimeout(fn, delayMs);
+        return { cancel: () => clearTimeout(timeout) };
+      },
     },
-    takeWaiting: () => requests.take(),
-    nowMs: () => performance.now(),
-    random: { below: (bound) => randomInt(bound) },
-    after: (delayMs, fn) => {
-      const timeout = setTimeout(fn, delayMs);
-      return { cancel: () => clearTimeout(timeout) };
-    },
-  },
-  options,
-);
-requests.listen((request) => loop.onRequest(request));
-loop.open();
+    options,
+  );
+  requests.listen((request) => loop.onRequest(request));
+  loop.open();
+}
+
+assert(parentPort !== null, "the storage thread is a worker thread");
+serve(parentPort, workerData as ThreadData);
