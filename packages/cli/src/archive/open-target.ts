@@ -1,3 +1,5 @@
+import { globSync } from "node:fs";
+
 import type { Environment } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
 import { DirectoryTarget } from "./directory-target.ts";
@@ -29,13 +31,20 @@ const ADDRESS_PATTERNS = [
   /\/s3:\/\//iu,
 ];
 
+/** The folder may be that of a whole archive, of one cluster in it, or of one lineage. */
+function holdsArchive(folder: string): boolean {
+  return globSync("{,*/,*/*/}full/*.snap", { cwd: folder }).length > 0;
+}
+
 /**
  * As a directory, such a target would keep the archive on this host without anybody noticing.
+ * An archive that exists there is accepted, because scripts written for 0.3 name it so.
  *
  * @throws CommandError `usage`
  */
 export function refuseMistypedAddress(text: string): void {
   if (isTargetUrl(text) || !ADDRESS_PATTERNS.some((pattern) => pattern.test(text))) return;
+  if (holdsArchive(text)) return;
   // The text may hold a password.
   throw new CommandError(
     "usage",
@@ -50,7 +59,7 @@ export function refuseMistypedAddress(text: string): void {
 }
 
 /**
- * Reads and creates nothing yet.
+ * Creates nothing yet.
  *
  * @throws CommandError `usage`
  */

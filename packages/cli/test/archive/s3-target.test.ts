@@ -1,7 +1,7 @@
 /** Replies that a healthy server never gives. `npm run prove -- archive` uses a real one. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer as createProxy, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer } from "node:https";
 import { type AddressInfo, connect, type Server } from "node:net";
@@ -321,6 +321,20 @@ test("a mistyped address is not taken for a directory", async () => {
   }
   for (const text of ["./s3:/b", "/mnt/a:b", "s3/b", "backups//kv", "kv-2026-01-01T12:00:00"]) {
     await openTarget(text, { environment: {} });
+  }
+});
+
+test("a folder that is named like an address is accepted only if it holds an archive", async (t) => {
+  const before = process.cwd();
+  t.after(() => process.chdir(before));
+  process.chdir(temporaryFolder(t));
+  const folder = "shop.example.com/archive";
+  mkdirSync(`${folder}/prod/origin/full`, { recursive: true });
+  await assert.rejects(openTarget(folder, { environment: {} }), /looks like an address/u);
+  writeFileSync(`${folder}/prod/origin/full/1.snap`, "");
+  for (const text of [folder, `${folder}/prod`, `${folder}/prod/origin`]) {
+    await openTarget(text, { environment: {} });
+    assert.equal(archiveAt(text), join(process.cwd(), text));
   }
 });
 

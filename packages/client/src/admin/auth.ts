@@ -51,7 +51,7 @@ export interface RevokeCertificateOptions extends RequestOptions {
 }
 
 export interface AuthChangeOptions extends RequestOptions {
-  /** Applies `requireTls` even though clients are connected without TLS, and will be locked out. */
+  /** If `requireTls` would lock out connected clients: `false` refuses, `true` proceeds, and the default proceeds with a warning. */
   readonly force?: boolean;
 }
 
@@ -211,21 +211,26 @@ export class Auth {
     let limits = this.#calls.limitsOf(passed);
     if (checked.some(({ kind }) => kind === "requireTls") && !passed.flag("force", false)) {
       const left = limitsLeft(this.#calls.context.platform.stack, limits);
-      await this.#refuseLockOut(limits);
+      const client = await this.#findPlaintextClient(limits);
+      if (client !== null) {
+        const who = `plaintext clients, such as ${client}: give them credentials`;
+        // Programs written for 0.3 know no `force`, and rely on the change.
+        if (passed.get("force") === false) {
+          throw misuse(`requiring TLS would lock out ${who}, or pass force`);
+        }
+        this.#calls.context.platform.warn?.(`requiring TLS locks out ${who}`);
+      }
       limits = left();
     }
     return await this.#calls.call(0, limits, request);
   }
 
   /** The leader checks the members, but does not know their clients. */
-  async #refuseLockOut({ timeoutMs, signal }: RequestLimits): Promise<void> {
+  async #findPlaintextClient({ timeoutMs, signal }: RequestLimits): Promise<string | null> {
     const limits = { timeoutMs: Math.min(timeoutMs / 3, STATUS_TIMEOUT_MS), signal };
     const { statuses } = await surveyNodes(this.#calls, limits, "status");
     const [first] = statuses.flatMap(([, { security }]) => security?.plaintextClients ?? []);
-    if (first === undefined) return;
-    throw misuse(
-      `requiring TLS would lock out plaintext clients, such as ${first.name} at ${first.address}: give them credentials, or pass force`,
-    );
+    return first === undefined ? null : `${first.name} at ${first.address}`;
   }
 }
 

@@ -9,8 +9,9 @@
  */
 export interface Application {
   /**
-   * Applies a committed command and returns the reply for its sender. A node always passes one
-   * context: write `apply(command, { index, timeMs })`. Your own calls may leave it out.
+   * Applies a committed command and returns the reply for its sender. A node passes one
+   * context: write `apply(command, { index, timeMs })`. Your own calls may leave it out. A second
+   * parameter whose default is a boolean, a number or a string keeps that default.
    */
   apply(command: Uint8Array, ...context: CommandContext[]): Uint8Array;
   /** Returns the whole state, for a snapshot. */

@@ -8,6 +8,7 @@ import { joined } from "./snapshot/application-records.ts";
 import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { AnyApplication, CommandContext, StreamingApplication } from "./application.ts";
+import { takesContext } from "./apply-signature.ts";
 
 /**
  * The store's only access to an application. It shares no memory with the application, validates
@@ -22,12 +23,15 @@ export class HostedApplication {
   readonly #closed = new AbortController();
   #loading: Promise<void> | null = null;
   readonly #application: AnyApplication;
+  readonly #takesContext: boolean;
   #failure: ApplicationError | null = null;
   /** Null if the state has changed since it was computed. */
   #hash: string | null = null;
 
   constructor(application: AnyApplication) {
     this.#application = application;
+    // oxlint-disable-next-line typescript/unbound-method -- Only its source is read.
+    this.#takesContext = takesContext(application.apply);
   }
 
   get hashVersion(): number {
@@ -44,8 +48,9 @@ export class HostedApplication {
    */
   apply(command: Uint8Array, context: CommandContext): Uint8Array | null {
     this.#hash = null;
+    const rest = this.#takesContext ? [context] : [];
     // The command is a view of the log entry, which is still to be stored and sent to followers.
-    const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command), context));
+    const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command), ...rest));
     return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
   }
 

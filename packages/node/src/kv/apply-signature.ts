@@ -1,0 +1,35 @@
+/** Comments, strings, numbers, names, an arrow, and any other character. */
+const TOKEN =
+  /\/\/.*|\/\*[^]*?\*\/|(["'`])(?:\\[^]|(?!\1)[^\\])*\1|\.?\d(?:e[+-]|[\w.])*|[\p{ID_Continue}$]+|=>|\S/giu;
+
+/** A name whose default is a literal. Minifiers write `false` as `!1`. */
+const PRIMITIVE_DEFAULT = /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity|0|"")$/u;
+
+/**
+ * Whether an application's `apply` can take the context. Up to 0.3 it got one argument, so a program
+ * could use the second for its own calls, as in `apply(command, dryRun = false)`. An object there would
+ * silently change its state. Only a default that is a boolean, a number or a string shows this.
+ */
+export function takesContext(apply: object): boolean {
+  const [, second = ""] = readParameters(Function.prototype.toString.call(apply));
+  return !PRIMITIVE_DEFAULT.test(second);
+}
+
+/** The parameters in a function's source, without spaces, and with each literal reduced to `0` or `""`. */
+function readParameters(source: string): string[] {
+  const parameters: string[] = [];
+  let current = "";
+  let depth = 0;
+  for (const [token] of source.matchAll(TOKEN)) {
+    if (/^\/[/*]/u.test(token)) continue;
+    if (depth === 0 && token === "=>") break;
+    if (depth === 1 && token === ")") return [...parameters, current];
+    if (/^[([{]/u.test(token)) depth += 1;
+    if (/^[)\]}]/u.test(token)) depth -= 1;
+    if (depth === 1 && token === ",") {
+      parameters.push(current);
+      current = "";
+    } else current += token.replace(/^\.?\d.*/u, "0").replace(/^["'`][^]+/u, '""');
+  }
+  return [];
+}

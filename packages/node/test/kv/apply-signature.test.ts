@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runInNewContext } from "node:vm";
+import { HostedApplication } from "../../src/kv/hosted-application.ts";
+
+const FORMS = ["apply(#) {@}", "['apply'](#) {@}", "apply: function /* (a, b) */ named(#) {@}"];
+const FIRST = ["command", "[kind, size = 1]", "c = f(1, ')')", "c /* , x = 1) */", "c // it's\n"];
+
+function countArguments(second: string): Set<number | undefined> {
+  const sources = FORMS.flatMap((form) =>
+    FIRST.map((first) => form.replace("#", `${first}, ${second}`)),
+  );
+  return new Set(
+    sources.map((source) => {
+      const application = runInNewContext(
+        `({${source.replace("@", "return Uint8Array.of(arguments.length)")}})`,
+      );
+      return new HostedApplication(application).apply(Uint8Array.of(1), {
+        index: 1,
+        timeMs: 2,
+      })?.[0];
+    }),
+  );
+}
+
+test("apply: a second parameter with a boolean, number or string default gets no context", () => {
+  for (const value of [
+    "false",
+    "!0",
+    "-1",
+    "1e-3",
+    ".5",
+    "1n",
+    "'a,)'",
+    '"\\""',
+    "`x`",
+    "0, more",
+  ]) {
+    assert.deepEqual(countArguments(`dryRun   = ${value}`), new Set([1]), value);
+  }
+});
+
+test("apply: every other second parameter gets the context", () => {
+  const defaults = [
+    "{}",
+    "null",
+    "void 0",
+    "{ index: 0 }",
+    "falseContext",
+    "0 || NONE",
+    "at(1, 2)",
+  ];
+  const others = [
+    "",
+    "context",
+    "{ index = 0 }",
+    "{ index } = 0",
+    "...rest",
+    "context, dryRun = false",
+  ];
+  for (const second of [...defaults.map((value) => `context = ${value}`), ...others]) {
+    assert.deepEqual(countArguments(second), new Set([2]), second);
+  }
+});
