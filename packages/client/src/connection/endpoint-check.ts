@@ -29,18 +29,19 @@ export interface EndpointCheckOptions {
 export class EndpointCheck {
   readonly #options: EndpointCheckOptions;
   readonly #configured: readonly NodeLink[];
-  readonly #onResolved: () => void;
+  readonly #onResolved: (chosen: readonly string[]) => void;
   readonly #statuses = new Map<NodeLink, NodeStatus>();
   #beganMs: number | null = null;
   #hasPassed = false;
   #wasMixed = false;
   #hasWarned = false;
 
-  /** @param onResolved called if the endpoints pass after they had led to different clusters. */
+  /** @param onResolved called if the endpoints pass after they had led to different clusters,
+   *   with those of the cluster to use. */
   constructor(
     options: EndpointCheckOptions,
     configured: readonly NodeLink[],
-    onResolved: () => void,
+    onResolved: (chosen: readonly string[]) => void,
   ) {
     this.#options = options;
     this.#configured = [...new Set(configured)];
@@ -92,8 +93,9 @@ export class EndpointCheck {
       return null;
     }
     const groups = this.#clustersAt(eligible);
-    const isMixed = groups.length > 1;
-    this.#wasMixed ||= isMixed;
+    const candidates = groups.filter((group) => !isStray(group, groups.flat()));
+    const isMixed = candidates.length > 1;
+    this.#wasMixed ||= groups.length > 1;
     // A disagreement waits too, because the nodes of a new cluster learn its origin one by one.
     const isOpen = isMixed || this.unheard.some(({ isUnreachable }) => !isUnreachable);
     if (this.isPending && isOpen && !hasWaited && this.#hasTime(eligible.length)) return null;
@@ -102,7 +104,8 @@ export class EndpointCheck {
       return new RequestError("mixedClusters", "notApplied", { message });
     }
     this.#hasPassed = true;
-    if (this.#wasMixed) this.#onResolved();
+    const working = candidates.flat().filter(hasLeader);
+    if (this.#wasMixed) this.#onResolved(working.map(({ address }) => address));
     this.#warnOnce(this.#describeMixed() ?? this.#describeSilentStrangers());
     return null;
   }
@@ -161,4 +164,29 @@ export class EndpointCheck {
     this.#hasWarned = true;
     this.#options.platform.warn?.(message);
   }
+}
+
+function hasLeader({ status }: StatusAt): boolean {
+  return status.leaderId !== null;
+}
+
+/**
+ * Whether these nodes have no leader, and only occupy members' addresses in a cluster that has one. The
+ * endpoints are then right, and a host has started with the wrong volume.
+ */
+function isStray(group: readonly StatusAt[], all: readonly StatusAt[]): boolean {
+  const working = all.filter(hasLeader);
+  return group.every(
+    (node) => !hasLeader(node) && working.some(({ status }) => occupiesMember(node, status)),
+  );
+}
+
+/** Two networks may use the same addresses, so an advertised one counts only if the cluster is refused there. */
+function occupiesMember(node: StatusAt, { members, peers }: NodeStatus): boolean {
+  return members.some(
+    ({ id, address }) =>
+      address === node.address ||
+      (address === node.status.address &&
+        peers.some((peer) => peer.id === id && typeof peer.refusal === "string")),
+  );
 }

@@ -57,7 +57,9 @@ export class KnownNodes {
       reset: () => this.#forgetMembers(),
     });
     const configured = options.endpoints.map((endpoint) => this.link(endpoint));
-    this.check = new EndpointCheck(options, configured, () => this.#guard.chooseAgain());
+    this.check = new EndpointCheck(options, configured, (chosen) =>
+      this.#guard.chooseAgain(chosen),
+    );
   }
 
   get lineage(): PinnedLineage {

@@ -104,11 +104,14 @@ export class LineageGuard {
   }
 
   /** Drops a lineage that came from a wrong endpoint, unless the program has read from it explicitly. */
-  chooseAgain(): void {
+  chooseAgain(chosen: readonly string[]): void {
     if (this.#trusted.size > 0) return;
     this.#lineage.reopen(this.#options.clusterId);
     this.#view.reset();
-    for (const link of this.#view.links()) this.#check(link);
+    const links = this.#view.links();
+    // The first link that is checked decides the lineage.
+    const first = links.filter(({ endpoint }) => chosen.includes(endpoint));
+    for (const link of [...first, ...links]) this.#check(link);
   }
 
   /** Call after the client has learned the cluster's id, its origin or its members. */

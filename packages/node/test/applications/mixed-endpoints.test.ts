@@ -76,3 +76,29 @@ test("endpoints: a wrong one that replies alone causes a warning, and a member d
   await scene.until(client.get("k"));
   assert.match(warnings.join(), /cluster at other:7001, but n1:7001.* are not its members/u);
 });
+
+for (const clusterId of ["main", "other"]) {
+  test(`endpoints: a leaderless node of a cluster named ${clusterId} is ignored only at a member's address`, async (scene) => {
+    const stray = await scene.cluster({ name: "stray", hosts: ["other", "gone", "n3"], clusterId });
+    stray.stop();
+    const main = await scene.cluster();
+    main.servers[2]?.crash(true);
+    stray.servers[2]?.start();
+    await scene.runFor(2000);
+    for (const first of ["n1:7001", "n3:7001"]) {
+      const { client, warnings } = scene.program(`at-${first[1]}`, {
+        endpoints: main.endpoints.toReversed(),
+      });
+      await scene.until(client.status(first));
+      await scene.until(client.put("k", first));
+      assert.match(warnings.join(), /n3:7001.*using the one at n[12]:7001/u);
+    }
+    assert.equal(main.lineage.revision, 2);
+
+    stray.stop();
+    stray.servers[0]?.start();
+    await scene.runFor(2000);
+    const { client } = scene.program("wrong", { endpoints: ["other:7001", ...main.endpoints] });
+    await assert.rejects(scene.until(client.get("k")), MIXED);
+  });
+}

@@ -44,6 +44,16 @@ test("blank directory: it is locked, and keeps its reservation for the same node
   await second.close();
 });
 
+test("blank directory: it may hold the compile cache, but no other folder", async (t) => {
+  for (const caches of [".cache", "cache", ""]) {
+    const directory = temporaryFolder(t);
+    mkdirSync(join(directory, caches, "quorate-compiled"), { recursive: true });
+    await (await openBlank(directory)).close();
+    mkdirSync(join(directory, "photos"));
+    await assert.rejects(open(directory), { code: "notEmpty", message: /photos/u });
+  }
+});
+
 test("blank directory: a restored one has the format of its state, and the rows of its plan", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);

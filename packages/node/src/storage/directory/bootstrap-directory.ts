@@ -18,6 +18,9 @@ const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 /** Entries that file systems create in a new volume. The manual also sets old data aside there. */
 const IGNORED_NAMES: readonly string[] = ["lost+found"];
 
+/** The folder that bin/compile-cache.js creates among the user's caches, before a node starts. */
+const COMPILE_CACHE = "quorate-compiled";
+
 export interface BootstrapOptions {
   /** Must be empty or not exist. Missing parent directories are created. */
   readonly directory: string;
@@ -134,8 +137,16 @@ function assertOptions(options: BootstrapOptions): void {
 export function refuseOccupied(directory: string, besides: readonly string[] = []): void {
   const names = fs.readdirSync(directory);
   if (names.includes(DATABASE_FILE)) throw alreadyBootstrapped(directory);
+  // A service's home, and so its cache, is often its data directory.
+  const isCache = (name: string): boolean =>
+    name === ".cache" ||
+    name === COMPILE_CACHE ||
+    fs.existsSync(join(directory, name, COMPILE_CACHE));
   const foreign = names.filter(
-    (name) => !name.startsWith(UNFINISHED_PREFIX) && ![...IGNORED_NAMES, ...besides].includes(name),
+    (name) =>
+      !name.startsWith(UNFINISHED_PREFIX) &&
+      ![...IGNORED_NAMES, ...besides].includes(name) &&
+      !isCache(name),
   );
   const [first] = foreign;
   if (first === undefined) return;
