@@ -1,4 +1,5 @@
-import type { EventSeverity, NodeEvent, NodeEventKind, NodeId } from "@quorate/wire";
+import type { EventSeverity, NodeEvent, EventName, NodeId } from "@quorate/wire";
+import { decodeEventName } from "@quorate/wire";
 import { inCausalOrder, type Origin } from "../cluster/events/causal-order.ts";
 import { linksOf } from "../cluster/events/event-causes.ts";
 
@@ -41,7 +42,7 @@ export interface FeedLine extends FeedNote {
   /** The index range of a commit line; null for other lines. */
   readonly committed: { readonly from: number; readonly to: number } | null;
   /** Null for the dashboard's own notes. */
-  readonly kind: NodeEventKind | null;
+  readonly kind: EventName | null;
   readonly origin: Origin | null;
 }
 
@@ -129,7 +130,8 @@ export function insertNote(
 }
 
 function lineOf(reporter: Reporter, event: NodeEvent, atMs: number): NewLine {
-  const { kind, severity, text } = event;
+  const { severity, text } = event;
+  const kind = decodeEventName(event);
   const origin = { ...reporter, ...linksOf(reporter.node, event) };
   const fresh = { atMs, receivedMs: atMs, times: 1, committed: null };
   return { ...fresh, subject: reporter.node, severity, text, kind, origin };

@@ -1,5 +1,6 @@
 import type { NodeEvent, NodeId, RaftMessage } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
+import { encodeEventName } from "@quorate/wire";
 import type { RaftView } from "../../../node/src/raft/index.ts";
 import { EventSource } from "../../../node/src/reports/event-source.ts";
 import { Cluster, type Posted } from "../../../node/src/sim/stepped/cluster.ts";
@@ -134,7 +135,14 @@ export class SimulatedElections {
         const atMs = this.#nowMs;
         const text = `${draft.text} #${this.events.length}`;
         const times = { wallMs: atMs, monotonicMs: atMs };
-        const event = { ...draft, ...times, text, sequence, term: view().currentTerm };
+        const event = {
+          ...draft,
+          ...encodeEventName(draft.kind, draft.details),
+          ...times,
+          text,
+          sequence,
+          term: view().currentTerm,
+        };
         const previous = this.events.filter((one) => one.node === node).slice(-1);
         this.events.push({ node, atMs, event, causes: [...previous, ...this.#trigger] });
       },

@@ -1,7 +1,7 @@
 import type {
   EventSeverity,
   LogIndex,
-  NodeEventKind,
+  EventName,
   NodeId,
   PreVote,
   RequestVote,
@@ -11,7 +11,7 @@ import type { Deference, RaftView, Refusal, Transition } from "../raft/index.ts"
 
 /** An event before it is given a sequence number and timestamps. */
 export interface EventDraft {
-  readonly kind: NodeEventKind;
+  readonly kind: EventName;
   readonly severity: EventSeverity;
   /** A sentence whose subject, the node, is omitted. */
   readonly text: string;

@@ -43,7 +43,7 @@ export function snapshotDamaged(from: NodeId, name: SnapshotName): EventDraft {
 
 export function snapshotRejected(name: SnapshotName, failure: string): EventDraft {
   return {
-    kind: "snapshotDamaged",
+    kind: "snapshotRejected",
     severity: "bad",
     text: `keeps its log, because ${failure}`,
     details: { index: name.lastIncludedIndex, term: name.lastIncludedTerm },

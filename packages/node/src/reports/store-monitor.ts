@@ -36,7 +36,7 @@ export class StoreMonitor {
     this.differsFrom = leaderId;
     const { stateHash } = result.difference;
     this.#node.telemetry.emit({
-      kind: "snapshotDamaged",
+      kind: "stateDiverged",
       severity: "bad",
       text:
         `has diverged from ${leaderId}: their states differ at entry ${result.difference.index}; replace ` +
@@ -58,7 +58,7 @@ export class StoreMonitor {
     if (this.differsFrom === null) return;
     this.differsFrom = null;
     this.#node.telemetry.emit({
-      kind: "snapshotDamaged",
+      kind: "stateMatches",
       severity: "good",
       text: `matches the leader's state again, as checked by entry ${index}`,
       details: { index },
@@ -79,7 +79,7 @@ export class StoreMonitor {
       `has a full store: ${used}; puts are refused until keys are deleted`,
     ] as const;
     telemetry.emit({
-      kind: "persistSlow",
+      kind: (["storeHasSpace", "storeNearlyFull", "storeFull"] as const)[level],
       severity: level === 0 ? "good" : level === 1 ? "warning" : "bad",
       text: texts[level],
       details: { usedBytes, maxBytes },

@@ -110,7 +110,7 @@ export class Disk {
     if (what === this.#reportedShortage) return;
     this.#reportedShortage = what;
     this.#node.telemetry.emit({
-      kind: "persistSlow",
+      kind: shortage === null ? "writesResumed" : "writesBlocked",
       severity: shortage === null ? "good" : "warning",
       text:
         shortage === null
@@ -126,7 +126,7 @@ export class Disk {
     this.space.stop();
     this.#node.telemetry.source.decisions.withdrawal = "it has lost its files";
     this.#node.telemetry.emit({
-      kind: "persistSlow",
+      kind: "filesLost",
       severity: "bad",
       text: `lost its files, and no longer votes or stores entries: ${loss}; ${LOST_FILES_REMEDY}`,
       details: { loss },
