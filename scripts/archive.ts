@@ -1,4 +1,5 @@
 /** Proves the continuous backup against a real S3 server. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { proveCrashes } from "./archive/crash-proof.ts";
 import { proveTarget } from "./archive/target-proof.ts";

@@ -1,4 +1,5 @@
 /** Benchmarks this clone against etcd, another clone, or the machine's ceiling. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { execFileSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";

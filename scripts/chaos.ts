@@ -1,4 +1,5 @@
 /** Injects every fault that this machine allows into a real cluster, and checks its replies. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { rmSync } from "node:fs";
 import { FAULTS } from "./chaos/fault-kinds.ts";

@@ -2,6 +2,7 @@
  * Tries the installed packages with other people's programs: runtimes, test runners, a bundler and
  * the checkers of packages. It downloads them, so it is a proof (`npm run prove -- package`).
  */
+import "@quorate/testkit/private-environment";
 import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
 /** Proves that the files of `quorate new` and the commands of the deployment guide work. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { proveArchiver } from "./deploy/archiver-proof.ts";
 import { proveCompose } from "./deploy/compose-proof.ts";

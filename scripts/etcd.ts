@@ -1,4 +1,5 @@
 /** Proves that programs which were written for etcd run on Quorate. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { report } from "./deploy/terminal.ts";
 import { PARTS } from "./etcd/parts.ts";

@@ -1,4 +1,5 @@
 /** Proves that no client can exhaust or stall a full node under a real memory limit. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { report, Terminal } from "./deploy/terminal.ts";
 import { proveExhaustion } from "./exhaustion/exhaustion-proof.ts";

@@ -10,6 +10,7 @@ import {
 import { readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 
 const ROOT = join(import.meta.dirname, "..");
 /** What `.gitignore` lists, for a tree without git. */
@@ -105,7 +106,11 @@ export class FailureRecord {
 
 function readSources(root: string): Sources | null {
   const git = (...args: string[]): Buffer | null => {
-    const { status, stdout } = spawnSync("git", args, { cwd: root, maxBuffer: Infinity });
+    const { status, stdout } = spawnSync("git", args, {
+      cwd: root,
+      env: USER_ENVIRONMENT,
+      maxBuffer: Infinity,
+    });
     // `git diff --no-index` exits with 1 if there is a difference.
     return status === 0 || (status === 1 && args.includes("--no-index")) ? stdout : null;
   };

@@ -1,4 +1,5 @@
 /** Fuzzes every decoder for some minutes, or replays one input. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import type { Arguments } from "./fuzz/arguments.ts";
 import { HELP, parseArguments } from "./fuzz/arguments.ts";

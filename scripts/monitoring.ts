@@ -1,4 +1,5 @@
 /** Proves the metrics, the alert rules and the dashboard with a real Prometheus. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { report, Terminal } from "./deploy/terminal.ts";
 import { proveMonitoring } from "./monitoring/prometheus-proof.ts";

@@ -1,4 +1,5 @@
 /** Plants one bug at a time in the sources, and reports which test catches it. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { randomInt } from "node:crypto";
 import { SeededRandom } from "@quorate/wire/random";

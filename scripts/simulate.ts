@@ -1,4 +1,5 @@
 /** Runs the deterministic simulator: many seeds, or a replay of one. Can shrink a failure. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import type { FailedSeed, FailureOrigin, PlanOverrides, SeedOutcome, Shrunk } from "@quorate/sim";
 import {

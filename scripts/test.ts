@@ -1,8 +1,8 @@
 /** Runs the tests and reports them as one run, ending with the slowest tests and the totals. */
+import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, statfsSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { inspect } from "node:util";
 import { commitSeed } from "./commit-seed.ts";
@@ -15,14 +15,17 @@ import type { Tier } from "./test/test-files.ts";
 import { findTests, isSystemTest, needsOwnProcess, tierOf } from "./test/test-files.ts";
 import type { TestRunOptions } from "./test/test-run.ts";
 import { TestRun } from "./test/test-run.ts";
+import { temporaryRoot } from "./test/temporary-root.ts";
 
 const HELP = `Usage: npm test [-- [options] [part of a path ...]]
 
-Without arguments, runs the main tests in about nine minutes. A part of a path, --name, --changed
-and --since also select slow tests. Checks that take longer are proofs: see npm run prove.
+Without arguments, runs the main tests, on a tenth of their generated inputs. A part of a path,
+--name, --changed and --since also select slow tests, and try all inputs. Checks that take longer
+are proofs: see npm run prove.
 
-  --fast          only the fast tests, which start no daemon: about a minute
-  --slow          only the slow tests (*.slow.test.ts), which CI runs as a second step
+  --fast          only the fast tests, which start no daemon
+  --slow          only the slow tests: *.slow.test.ts, and most files in system/
+  --all           the main and the slow tests, on all inputs, as CI runs them
   --changed       only tests affected by changes since this branch diverged from its upstream
   --since <rev>   only tests affected by changes since that commit
   --long          run the long form of tests that have one, and include proofs; takes minutes
@@ -55,7 +58,7 @@ const MEMORY_MIN_BYTES = 2 * 1024 ** 3;
  */
 function folderOfUnitTests(): string {
   const { bavail, bsize } = existsSync(MEMORY) ? statfsSync(MEMORY) : { bavail: 0, bsize: 0 };
-  return bavail * bsize < MEMORY_MIN_BYTES ? tmpdir() : MEMORY;
+  return bavail * bsize < MEMORY_MIN_BYTES ? temporaryRoot() : MEMORY;
 }
 
 /**
@@ -63,7 +66,6 @@ function folderOfUnitTests(): string {
  * because it may hold evidence.
  */
 function temporaryFolderIn(parent: string): string {
-  // On macOS the parent is behind a link, and tests compare paths.
   const folder = mkdtempSync(join(realpathSync(parent), "quorate-"));
   process.on("exit", (code) => {
     const isEmpty = readdirSync(folder).length === 0;
@@ -85,6 +87,7 @@ function whenInterrupted(): AbortSignal {
 const OPTIONS = {
   fast: { type: "boolean", default: false },
   slow: { type: "boolean", default: false },
+  all: { type: "boolean", default: false },
   changed: { type: "boolean", default: false },
   since: { type: "string" },
   long: { type: "boolean", default: false },
@@ -96,22 +99,29 @@ const OPTIONS = {
 interface Choice {
   readonly fast: boolean;
   readonly slow: boolean;
+  readonly all: boolean;
   readonly long: boolean;
   readonly changed: boolean;
   readonly since?: string | undefined;
   readonly name?: string | undefined;
 }
 
-function tiersOf({ fast, slow, long }: Choice, isSearch: boolean): readonly Tier[] {
+/** Whether the arguments ask for all tests of some kind, and not for a quick check. */
+function isThorough(choice: Choice, parts: readonly string[]): boolean {
+  const { all, slow, long, changed, since, name } = choice;
+  return all || slow || long || changed || (since ?? name ?? parts[0]) !== undefined;
+}
+
+function tiersOf({ fast, slow, long }: Choice, withSlow: boolean): readonly Tier[] {
   if (fast || slow) return [...(fast ? ["fast" as const] : []), ...(slow ? ["slow" as const] : [])];
   if (long) return ["fast", "main", "slow", "proof"];
-  return isSearch ? ["fast", "main", "slow"] : ["fast", "main"];
+  return withSlow ? ["fast", "main", "slow"] : ["fast", "main"];
 }
 
 /** The test files that the arguments select. */
 async function chooseFiles(choice: Choice, parts: readonly string[]): Promise<string[]> {
   const byChanges = choice.changed || choice.since !== undefined;
-  const tiers = tiersOf(choice, byChanges || parts.length > 0 || choice.name !== undefined);
+  const tiers = tiersOf(choice, isThorough(choice, parts));
   const files = (await findTests())
     .filter((file) => tiers.includes(tierOf(file)))
     .filter((file) => parts.length === 0 || parts.some((part) => file.includes(part)));
@@ -154,11 +164,11 @@ async function main(): Promise<number> {
     process.stderr.write(`error: nothing to run\n  why:  ${why}\n  try:  npm test -- --help\n`);
     return 2;
   }
-  const [disk, memory] = [temporaryFolderIn(tmpdir()), temporaryFolderIn(folderOfUnitTests())];
-  // The tests run in child processes, which inherit these.
-  if (values.long) process.env["QUORATE_LONG_TESTS"] = "1";
-  process.env["QUORATE_POWER_SEED"] ??= commitSeed();
-  if (values.update) process.env["QUORATE_UPDATE_EXPECTED"] = "1";
+  const [disk, memory] = [
+    temporaryFolderIn(temporaryRoot()),
+    temporaryFolderIn(folderOfUnitTests()),
+  ];
+  passOptions(values, positionals);
   const name = values.name === undefined ? null : new RegExp(values.name, "u");
   const run = new TestRun({
     name,
@@ -178,6 +188,17 @@ async function main(): Promise<number> {
   await run.run(alone, 1, () => true);
   if (name === null && !values.long) saveDurations(DURATIONS, run.durations);
   return await run.close();
+}
+
+/** The tests run in child processes, which inherit these variables. */
+function passOptions(
+  values: Choice & { readonly update: boolean },
+  positionals: readonly string[],
+): void {
+  if (values.long) process.env["QUORATE_LONG_TESTS"] = "1";
+  process.env["QUORATE_SAMPLE_TESTS"] = isThorough(values, positionals) ? "0" : "1";
+  process.env["QUORATE_POWER_SEED"] ??= commitSeed();
+  if (values.update) process.env["QUORATE_UPDATE_EXPECTED"] = "1";
 }
 
 process.exitCode = await main();

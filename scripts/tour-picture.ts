@@ -1,4 +1,5 @@
 /** Films the start of the tour on real nodes, as the README's picture. Run `npm run build` first. */
+import "@quorate/testkit/private-environment";
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { animatedSvgOf, type Frame } from "../packages/cli/src/dash/picture/animation.ts";

@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 
 /** A built clone of `root` at this revision, until this process ends; null: there is no such commit. */
 export function cloneAt(root: string, revision: string): string | null {
@@ -13,6 +14,6 @@ export function cloneAt(root: string, revision: string): string | null {
   process.once("exit", () => rmSync(clone, { recursive: true, force: true }));
   execFileSync("git", ["clone", "--quiet", "--no-checkout", root, clone]);
   execFileSync("git", ["checkout", "--quiet", found.stdout.trim()], { cwd: clone });
-  execFileSync("npm", ["run", "build"], { cwd: clone });
+  execFileSync("npm", ["run", "build"], { cwd: clone, env: USER_ENVIRONMENT });
   return clone;
 }

@@ -2,6 +2,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 import type { Workload } from "./workloads.ts";
 import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
 
@@ -24,7 +25,7 @@ export function whyNoGoLoad(...programs: readonly string[]): string | null {
 
 export function buildGoLoad(): void {
   if (isBuilt) return;
-  const env = { ...process.env, GO111MODULE: "off", GOPATH: GO_PATH };
+  const env = { ...USER_ENVIRONMENT, GO111MODULE: "off", GOPATH: GO_PATH };
   execFileSync("go", ["build", "-o", PROGRAM], {
     cwd: join(import.meta.dirname, "etcd-load"),
     env,

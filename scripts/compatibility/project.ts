@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -48,7 +49,7 @@ function install(folder: string, dependencies: object, ...flags: readonly string
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, "package.json"), JSON.stringify({ private: true, dependencies }));
   const args = ["install", "--no-audit", "--no-fund", ...flags];
-  execFileSync("npm", args, { cwd: folder, stdio: "pipe" });
+  execFileSync("npm", args, { cwd: folder, env: USER_ENVIRONMENT, stdio: "pipe" });
 }
 
 export class Project {

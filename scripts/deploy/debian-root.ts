@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 import { report, ROOT } from "./terminal.ts";
 
 const SUITE = process.env["DEBIAN_SUITE"] ?? "trixie";
@@ -44,7 +45,7 @@ export function makeDebianRoot(): void {
   const { status, stdout, stderr } = spawnSync(
     "unshare",
     [...isolated, "sh", "-ec", script, "sh", root, SUITE, unfinished],
-    { encoding: "utf8", timeout: TIMEOUT_MS, killSignal: "SIGKILL" },
+    { encoding: "utf8", env: USER_ENVIRONMENT, timeout: TIMEOUT_MS, killSignal: "SIGKILL" },
   );
   if (status === 0) renameSync(unfinished, ROOT_ARCHIVE);
   else report("skipped", `debootstrap: ${`${stdout}${stderr}`.trim().split("\n").at(-1)}`);

@@ -1,4 +1,5 @@
 /** Measures what the archiver costs the writers, its memory, and the time of a restore. */
+import "@quorate/testkit/private-environment";
 import "../terminal/closed-output.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

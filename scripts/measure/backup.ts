@@ -1,4 +1,5 @@
 /** Measures what a backup of a large store costs its writers, and checks what it restores. */
+import "@quorate/testkit/private-environment";
 import "../terminal/closed-output.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

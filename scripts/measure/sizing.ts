@@ -1,4 +1,5 @@
 /** Measures a node's memory, disk space and restart time at a full quota. Linux only. */
+import "@quorate/testkit/private-environment";
 import { parseArgs } from "node:util";
 import "../terminal/closed-output.ts";
 import { measureSizing } from "./sizing-run.ts";

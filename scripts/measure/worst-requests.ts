@@ -5,6 +5,7 @@
  *
  *     node --conditions=@quorate/source scripts/measure/worst-requests.ts [STORE...]
  */
+import "@quorate/testkit/private-environment";
 import type { AccessChange, KeyRange, Operation, RangeSelection, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { encodeCommand } from "../../packages/node/src/kv/commands/command-codec.ts";

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Mutant } from "./mutant.ts";
+import { temporaryRoot } from "../test/temporary-root.ts";
 
 /** Tells `preload.ts` what to break. */
 export const MUTANT_VARIABLE = "QUORATE_MUTANT";
@@ -37,6 +38,7 @@ export class TryEnvironment {
     const { NODE_TEST_CONTEXT: _context, ...inherited } = process.env;
     this.variables = {
       ...inherited,
+      TMPDIR: temporaryRoot(),
       NODE_OPTIONS: `--conditions=@quorate/source --import=${PRELOAD}`,
       // Stripping the types takes longer than most tests. Node validates an entry against its source.
       NODE_COMPILE_CACHE: join(ROOT, ".quorate", "compiled"),

@@ -1,8 +1,12 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
+import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 
 async function git(...args: string[]): Promise<string[]> {
-  const { stdout } = await promisify(execFile)("git", args, { maxBuffer: 16 * 1024 * 1024 });
+  const { stdout } = await promisify(execFile)("git", args, {
+    env: USER_ENVIRONMENT,
+    maxBuffer: 16 * 1024 * 1024,
+  });
   return stdout.split("\0").filter((part) => part !== "");
 }
 

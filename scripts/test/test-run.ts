@@ -15,6 +15,10 @@ const SLOWEST = 10;
 const EXEC_ARGV = [
   "--conditions=@quorate/source",
   ...HEAP_FLAGS,
+  // Most code is hot for one test only, and optimizing it would cost more than it saves.
+  "--invocation-count-for-maglev=2000",
+  "--invocation-count-for-turbofan=50000",
+  "--no-flush-bytecode",
   `--import=${join(import.meta.dirname, "storage-thread.ts")}`,
 ];
 
@@ -109,7 +113,7 @@ export class TestRun {
     const events = runTests({
       files: [file],
       argv,
-      env: { ...process.env, TMPDIR: temporaryFolderOf(file) },
+      env: { ...process.env, NO_COLOR: undefined, TERM: "xterm", TMPDIR: temporaryFolderOf(file) },
       timeout: TEST_TIMEOUT_MS,
       execArgv: EXEC_ARGV,
       signal: interrupted,

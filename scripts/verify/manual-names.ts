@@ -26,7 +26,14 @@ const DAEMON_VARIABLES = [...Object.keys(SETTINGS), "config"].map(variableOf);
 
 /** Names of other programs that the manual mentions. */
 const FOREIGN = {
-  node: ["--conditions", "--expose-gc", "--max-semi-space-size", "--test", "--v8-pool-size"],
+  node: [
+    "--import",
+    "--conditions",
+    "--expose-gc",
+    "--max-semi-space-size",
+    "--test",
+    "--v8-pool-size",
+  ],
   profiling: ["--perf-basic-prof", "--interpreted-frames-native-stack", "--no-children"],
   npm: ["--allow-git", "--ignore-scripts", "--include", "--omit"],
   esbuild: ["--bundle", "--external", "--outfile", "--platform"],

@@ -12,6 +12,7 @@ import { checkWitness, logPosition, revisionPosition } from "../src/checks/witne
 import { checkZones } from "../src/checks/zones.ts";
 import { MadeStore, randomOf, spoil } from "./made-histories.ts";
 import type { MadeOptions } from "./made-histories.ts";
+import { IS_SAMPLE, sampled } from "../../testkit/src/scale.ts";
 
 const STEPS_MAX = 300_000;
 
@@ -56,7 +57,7 @@ function judge(compiled: CompiledHistory, partition: Partition): Map<string, str
 
 test("tiers: whatever decides a group of keys decides it as the others do", () => {
   const tally: Record<string, number> = {};
-  for (let seed = 0; seed < 1_500; seed++) {
+  for (let seed = 0; seed < sampled(1_500); seed++) {
     const random = randomOf(seed);
     let operations: Operation[] = new MadeStore(draw(random), random).run();
     if (random() < 0.7) operations = spoil(operations, random);
@@ -71,6 +72,7 @@ test("tiers: whatever decides a group of keys decides it as the others do", () =
       }
     }
   }
+  if (IS_SAMPLE) return;
   for (const tier of ["search", "exact search", "plain search", "just in time", "zones"]) {
     assert.ok((tally[`${tier} order`] ?? 0) > 100, JSON.stringify(tally));
     assert.ok((tally[`${tier} none`] ?? 0) > 20, JSON.stringify(tally));

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Campaign, describeFailure, simulate } from "@quorate/sim";
+import { sampled } from "@quorate/testkit/scale";
 
 /** A short campaign of seeds that take little time: `npm run prove -- simulate` is the long one. */
 const FIRST_SEED = 21;
-const SEEDS = 8;
+const SEEDS = sampled(8);
 /** The quickest of them. */
 const TWICE = [23, 24];
 

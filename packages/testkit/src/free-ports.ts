@@ -1,3 +1,5 @@
+// Every test with real nodes needs ports, so this also isolates a file that is run without `npm test`.
+import "./private-environment.ts";
 import { once } from "node:events";
 import type { Server } from "node:net";
 import { createServer } from "node:net";

@@ -6,6 +6,17 @@ export function scaled(short: number, long: number): number {
   return process.env["QUORATE_LONG_TESTS"] === "1" ? long : short;
 }
 
+/**
+ * Whether generated tests try only their first inputs, as in a plain `npm test`. Assertions that the
+ * inputs reached every rare case need all of them, and are then left to CI.
+ */
+export const IS_SAMPLE: boolean = process.env["QUORATE_SAMPLE_TESTS"] === "1";
+
+/** The number of generated inputs to try: `count`, or a tenth of it in a plain `npm test`. */
+export function sampled(count: number): number {
+  return IS_SAMPLE ? Math.ceil(count / 10) : count;
+}
+
 /** The part of sorted figures that is below `part` of them. */
 export function percentile(figures: readonly number[], part: number): number {
   const sorted = figures.toSorted((one, other) => one - other);

@@ -6,7 +6,7 @@ const CLIENT = "packages/client/src";
 const LINEAGES = "packages/node/test/applications/lineages.slow.test.ts";
 const OUTAGES = "packages/node/test/applications/outages.slow.test.ts";
 const LOCKS = "packages/node/test/applications/locks.test.ts";
-const HANDOVER = "packages/node/test/applications/handover.test.ts";
+const HANDOVER = "packages/node/test/applications/handover.slow.test.ts";
 const PERMITS = "packages/node/test/applications/permits.test.ts";
 const WATCHES = "packages/node/test/applications/watches.test.ts";
 
@@ -18,7 +18,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/connection/node-link.ts`,
     find: "if (!this.#options.admitsReply(message, request.message)) return;",
     replace: "",
-    test: "packages/node/test/applications/rollbacks.test.ts",
+    test: "packages/node/test/applications/rollbacks.slow.test.ts",
   },
   {
     rule: "store",
@@ -96,7 +96,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/locks/contenders.ts`,
     find: "return lease !== null && this.keyOf(lease).equals(key);",
     replace: "return true;",
-    test: "packages/node/test/server/client-locks.test.ts",
+    test: "packages/node/test/server/client-locks.slow.test.ts",
   },
   {
     rule: "store",
@@ -104,7 +104,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/locks/holder.ts`,
     find: "() => void guard(parts, holder, seenRevision)",
     replace: "() => undefined",
-    test: "packages/node/test/server/client-locks.test.ts",
+    test: "packages/node/test/server/client-locks.slow.test.ts",
   },
   {
     rule: "store",
@@ -261,7 +261,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/store/watched-nodes.ts`,
     find: "node.misses >= MISSES_MAX",
     replace: "false",
-    test: "packages/node/test/applications/mirror-age.test.ts",
+    test: "packages/node/test/applications/mirror-age.slow.test.ts",
   },
   {
     rule: "store",

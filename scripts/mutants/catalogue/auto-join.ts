@@ -3,9 +3,9 @@ import type { Mutant } from "../mutant.ts";
 const NODE = "packages/node/src/founding";
 const WIRE = "packages/wire/src/founding";
 const MEMBERS = "packages/node/src/membership";
-const RESTORE = "packages/node/test/founding/restore.test.ts";
+const RESTORE = "packages/node/test/founding/restore.slow.test.ts";
 const INIT = "packages/node/test/founding/init.test.ts";
-const JOINING = "packages/node/test/founding/joining.test.ts";
+const JOINING = "packages/node/test/founding/joining.slow.test.ts";
 
 const RUNS = "packages/node/test/founding/runs.slow.test.ts";
 const LATE = "packages/node/test/founding/late-volumes.slow.test.ts";

@@ -8,7 +8,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     file: "packages/wire/src/founding/restore-plan.ts",
     find: "owners.length > 0",
     replace: "false",
-    test: "packages/node/test/founding/restore.test.ts",
+    test: "packages/node/test/founding/restore.slow.test.ts",
   },
   {
     rule: "store",
@@ -16,7 +16,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     file: "packages/wire/src/founding/restore-plan.ts",
     find: "Math.max(revision + 1, Math.floor(Math.max(wallMs, timeMs)) * 1000)",
     replace: "revision + 1",
-    test: "packages/node/test/founding/restore.test.ts",
+    test: "packages/node/test/founding/restore.slow.test.ts",
   },
   {
     rule: "store",
@@ -24,7 +24,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     file: "packages/wire/src/founding/restore-plan.ts",
     find: "replaces: isSuccessor ?",
     replace: "replaces: true ?",
-    test: "packages/node/test/founding/restore.test.ts",
+    test: "packages/node/test/founding/restore.slow.test.ts",
   },
   {
     rule: "store",
@@ -96,7 +96,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     file: "packages/client/src/revert/revert.ts",
     find: '[compare(key, "mod", "=", modRevision)]',
     replace: "[]",
-    test: "packages/node/test/applications/reverts.test.ts",
+    test: "packages/node/test/applications/reverts.slow.test.ts",
   },
   {
     rule: "store",
@@ -104,7 +104,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     file: "packages/client/src/revert/revert.ts",
     find: "confirm(preview))) === true",
     replace: "confirm(preview))) !== null",
-    test: "packages/node/test/applications/reverts.test.ts",
+    test: "packages/node/test/applications/reverts.slow.test.ts",
   },
   {
     rule: "store",
@@ -112,7 +112,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     file: "packages/client/src/revert/revert.ts",
     find: "responses[at]?.succeeded === true",
     replace: "true",
-    test: "packages/node/test/applications/reverts.test.ts",
+    test: "packages/node/test/applications/reverts.slow.test.ts",
   },
   {
     rule: "store",
@@ -120,7 +120,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     file: "packages/client/src/revert/revert.ts",
     find: 'new RequestError(code, "unknown",',
     replace: 'new RequestError(code, "notApplied",',
-    test: "packages/node/test/applications/reverts.test.ts",
+    test: "packages/node/test/applications/reverts.slow.test.ts",
   },
   {
     rule: "store",

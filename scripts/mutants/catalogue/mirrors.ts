@@ -3,10 +3,13 @@ import type { Mutant } from "../mutant.ts";
 const RECIPES = "packages/client/src/recipes";
 const MIRROR = { rule: "store", test: "packages/node/test/applications/mirrors.test.ts" } as const;
 const STORE = "packages/client/src/store";
-const AGE = { rule: "store", test: "packages/node/test/applications/mirror-age.test.ts" } as const;
+const AGE = {
+  rule: "store",
+  test: "packages/node/test/applications/mirror-age.slow.test.ts",
+} as const;
 const SERVICE = {
   rule: "store",
-  test: "packages/node/test/applications/services.test.ts",
+  test: "packages/node/test/applications/services.slow.test.ts",
 } as const;
 
 /** Breaks of mirrors and registrations. Runs with applications find these too: see their proof. */

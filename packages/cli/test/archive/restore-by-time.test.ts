@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { sampled, scaled } from "@quorate/testkit/scale";
 import { restoreArchive } from "../../../node/src/archive/restore-archive.ts";
 import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
 import { loadBackup } from "../../../node/test/archive/recording.ts";
-import { scaled } from "../../../testkit/src/scale.ts";
 import { refusedRestore } from "../../src/restore/archive-wording.ts";
 import { type StoredCluster, storedWorld } from "./stored-cluster.ts";
 import { SimArchiver } from "./writer/sim-archiver.ts";
@@ -54,7 +54,7 @@ function expectedAt({ stamps }: StoredCluster, timeMs: number): number | string 
     : "clockWentBack";
 }
 
-for (let seed = 1; seed <= scaled(6, 60); seed++) {
+for (let seed = 1; seed <= scaled(sampled(6), 60); seed++) {
   test(`archive: a time gives what the history shows, whatever the clocks do (seed ${seed})`, async () => {
     const { world, cluster, clock, random, restart, outcomeAt } = scene(`clocks ${seed}`, 4000);
     // Frequent full backups, of which none expires.

@@ -6,6 +6,7 @@ import type { LinkFault, MemberRole, NodeStatus } from "@quorate/wire";
 import { type ConnectionErrorKind, ConnectionError } from "@quorate/wire/net";
 import fc from "fast-check";
 
+import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import { asLocalNode } from "../../src/commands/understand/dash.ts";
 import { selectView } from "../../src/dash-state/select.ts";
@@ -179,8 +180,9 @@ test("status and the dashboard: the same health, leader and reasons for any clus
       assert.deepEqual(await drawn(cluster), status);
       seen.add(status.health);
     }),
-    { seed: 7, numRuns: 1_000 },
+    { seed: 7, numRuns: sampled(1_000) },
   );
+  if (IS_SAMPLE) return;
   assert.deepEqual(seen.size, 5, "every kind of health was met");
 });
 

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import fc from "fast-check";
+import { sampled } from "@quorate/testkit/scale";
 import { Canvas, cellAt } from "../../src/dash/diagram/canvas.ts";
 import { diagramLines } from "../../src/dash/diagram/draw.ts";
 import { layOut } from "../../src/dash/diagram/layout.ts";
@@ -118,7 +119,7 @@ describe("diagram: any scene", () => {
         rows: fc.integer({ min: 14, max: 18 }),
       }),
     );
-    fc.assert(fc.property(anyScene, size, assertDrawn), { seed: 7, numRuns: 200 });
+    fc.assert(fc.property(anyScene, size, assertDrawn), { seed: 7, numRuns: sampled(200) });
   });
 
   it("tells apart names that differ only at their ends, if they must be shortened", () => {

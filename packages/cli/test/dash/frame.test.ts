@@ -1,5 +1,3 @@
-process.env["TZ"] = "UTC";
-
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";

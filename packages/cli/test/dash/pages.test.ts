@@ -110,15 +110,15 @@ test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
   ]);
 });
 
-test("what is remembered does not grow over an hour, and an early event stays", () => {
+test("memory stops growing once the buffers are full, and an early event stays", () => {
   const { cluster, press } = driven();
   const past = new Past(50);
   cluster.events("n1", [eventOf(1, "the one that matters")]);
   const sizes = [];
-  for (let second = 0; second <= 3600; second += 1) {
-    busySecond(cluster, second, 7 + Math.floor(second / 5), 1);
+  for (let second = 0; second <= 1100; second += 1) {
+    busySecond(cluster, second, 7 + second, 1);
     past.offer({ atMs: cluster.atMs, cluster: cluster.state });
-    if (second > 0 && second % 1800 === 0) sizes.push(serialize(past.moments).length);
+    if (second > 0 && second % 550 === 0) sizes.push(serialize(past.moments).length);
   }
   assert.ok((sizes[1] ?? Infinity) < 1.02 * (sizes[0] ?? 0), sizes.join());
   assert.equal(press().position, "1000/1000");

@@ -1,4 +1,3 @@
-process.env["TZ"] = "UTC";
 // Continuous integration sets it, and Ink then draws nothing unless told otherwise.
 process.env["CI"] = "true";
 

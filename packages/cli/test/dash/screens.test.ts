@@ -1,9 +1,8 @@
-process.env["TZ"] = "UTC";
-
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { stripVTControlCharacters } from "node:util";
+import { encodeEventName } from "@quorate/wire";
 import { widthOf } from "../../src/dash/text/format.ts";
 import { NO_LOOKUPS } from "../../src/dash/controls/lookups.ts";
 import { mouseTargets } from "../../src/dash/controls/mouse.ts";
@@ -131,6 +130,16 @@ describe("screens: a cluster under load", () => {
     }
     cluster.events("n5", [eventOf(3, "found n1", { kind: "peerConnected", severity: "warning" })]);
     assert.match(screen(), /leads term 7[^]*n1 +connected 1 \(\+7 similar\).*\n.*found n1/u);
+  });
+
+  it("reports of a slow disk are merged, but a loss of files among them is shown", () => {
+    const { cluster, screen } = SITUATIONS.healthy();
+    const names = ["persistSlow", "persistSlow", "filesLost"] as const;
+    cluster.events(
+      "n1",
+      names.map((name, at) => eventOf(at + 1, `${name} ${at}`, encodeEventName(name, {}))),
+    );
+    assert.match(screen(), /persistSlow 0 \(\+1 similar\).*\n.*filesLost/u);
   });
 
   it("the keys page does not take a lookup of entries for an empty store", () => {

@@ -1,5 +1,3 @@
-process.env["TZ"] = "UTC";
-
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DashboardOptions } from "../../src/dash/controller/dashboard-options.ts";

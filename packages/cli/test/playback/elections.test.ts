@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { scaled } from "@quorate/testkit/scale";
+import { IS_SAMPLE, sampled, scaled } from "@quorate/testkit/scale";
 import { simulate } from "../../../sim/src/index.ts";
 import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
 import { sequenceOf } from "../../src/dash/slow-motion/sequence.ts";
@@ -40,7 +40,7 @@ function depose(real: TracedCluster): void {
 
 test("in simulated elections, every step follows its cause and says what really happened", () => {
   const said: string[] = [];
-  for (let seed = 1; seed <= scaled(40, 400); seed += 1) {
+  for (let seed = 1; seed <= scaled(sampled(40), 400); seed += 1) {
     const real = new TracedCluster({
       seed,
       size: 3 + (seed % 3),
@@ -66,6 +66,7 @@ test("in simulated elections, every step follows its cause and says what really 
       said.push(transcript(episode));
     }
   }
+  if (IS_SAMPLE) return;
   for (const part of [
     "loses its connection",
     "hears nothing from",

@@ -84,6 +84,14 @@ test("the first cluster: from up to a leader's death and back, nothing acknowled
     assert.equal(await quorate.succeed("get", "hello"), "world\n");
   });
 
+  await context.test("dash --once: draws the new leader and the killed node", async () => {
+    // On a busy machine, a node may miss the second that the command waits for it.
+    await until("a dashboard with a leader", async () => {
+      const { stdout } = await quorate.run(["dash", "--once"]);
+      return /n\d.*leader/iu.test(stdout) && stdout.includes("2/3 up");
+    });
+  });
+
   await context.test("start: the killed node comes back and catches up", async () => {
     await quorate.succeed("put", "while-away", "1");
     const back = await quorate.succeed("start");

@@ -119,8 +119,7 @@ export class LocalQuorate {
   }
 
   #environment(): Readonly<Record<string, string | undefined>> {
-    const { NO_COLOR: _color, CI: _ci, ...inherited } = process.env;
-    return { ...inherited, XDG_STATE_HOME: this.stateHome };
+    return { ...process.env, XDG_STATE_HOME: this.stateHome };
   }
 
   /** Runs a command that must succeed; returns what it printed. */

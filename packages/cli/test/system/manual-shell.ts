@@ -76,13 +76,13 @@ export class ManualShell {
       .replaceAll("npx quorate", "quorate")
       .replace(/\bquorate up\b/u, isNew ? `quorate up --base-port ${basePort}` : "quorate up")
       .replaceAll("~/.local/state", stateHome);
-    // Nothing else is inherited: QUORATE_ENDPOINTS could name a cluster of the developer's.
-    const { PATH = "", TMPDIR = "/tmp" } = process.env;
+    const { PATH = "", TMPDIR = "/tmp", NODE_COMPILE_CACHE } = process.env;
     const child = spawn("sh", ["-c", `. "${this.folder}/state"; ${local}`], {
       cwd: this.folder,
       env: {
         PATH: `${this.folder}/bin:${PATH}`,
         TMPDIR,
+        NODE_COMPILE_CACHE,
         HOME: stateHome,
         QUORATE_TIMEOUT: "60s",
         XDG_STATE_HOME: stateHome,

@@ -35,8 +35,7 @@ interface Answer {
 }
 
 async function run(program: Program, stateHome: string, args: readonly string[]): Promise<Answer> {
-  const { QUORATE_CLUSTER: _cluster, QUORATE_OUTPUT: _output, ...inherited } = process.env;
-  const environment = { ...inherited, XDG_STATE_HOME: stateHome, NO_COLOR: "1" };
+  const environment = { ...process.env, XDG_STATE_HOME: stateHome, NO_COLOR: "1" };
   const around = { environment, commandPrefix: "quorate", script: "quorate" };
   const { code, stdout, stderr } = await runHere(program, args, around);
   return { code, printed: stdout === "" ? stderr : stdout };

@@ -40,7 +40,6 @@ export class Tmux {
   ): Tmux {
     const tmux = new Tmux(mkdtempSync(join(tmpdir(), "quorate-tmux-")));
     context.after(() => tmux.#end());
-    const { CI: _ci, NO_COLOR: _colour, TMUX: _tmux, ...inherited } = process.env;
     const words = command.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(" ");
     const pidFile = `'${join(tmux.#directory, "pid")}'`;
     const inner = `echo $$ > ${pidFile}; exec "$@"`;
@@ -50,7 +49,7 @@ export class Tmux {
       "tmux",
       ["-S", tmux.#socket, "-f", "/dev/null", "new-session", "-d", ...size, script],
       {
-        env: { ...inherited, ...options.environment, LC_ALL: "C.UTF-8" },
+        env: { ...process.env, ...options.environment, LC_ALL: "C.UTF-8" },
       },
     );
     return tmux;

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
 import type { Operation } from "@quorate/wire";
 import { FilterType } from "@quorate/wire/etcd";
+import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
 import { CompactedDeletes, SPANS_MAX } from "../../src/kv/mvcc/compacted-deletes.ts";
 import { isInRange } from "../../src/kv/mvcc/key-range.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
@@ -265,7 +266,7 @@ class History {
 
 test("Watch: on generated histories, a resumed watch gets every event or is cancelled, and an idle one is never cancelled", () => {
   const seen = { idle: 0, rebuilt: 0, cancelled: 0 };
-  for (let seed = 0; seed < 40; seed++) {
+  for (let seed = 0; seed < sampled(40); seed++) {
     const random = new SeededRandom(`idle watch ${seed}`);
     const [store, history] = [new CompactedStore(), new History()];
     const { machine } = store;
@@ -308,12 +309,13 @@ test("Watch: on generated histories, a resumed watch gets every event or is canc
       }
     }
   }
+  if (IS_SAMPLE) return;
   assert.ok(Math.min(...Object.values(seen)) > 100, JSON.stringify(seen));
 });
 
 test("Watch: on generated histories, watches that share slow proofs get every event or are cancelled", () => {
   const seen = { complete: 0, cancelled: 0 };
-  for (let seed = 0; seed < 40; seed++) {
+  for (let seed = 0; seed < sampled(40); seed++) {
     const random = new SeededRandom(`shared proofs ${seed}`);
     const [store, history] = [new CompactedStore(), new History()];
     const { machine } = store;
@@ -352,5 +354,6 @@ test("Watch: on generated histories, watches that share slow proofs get every ev
       seen[isCancelled ? "cancelled" : "complete"] += 1;
     }
   }
+  if (IS_SAMPLE) return;
   assert.ok(Math.min(...Object.values(seen)) > 100, JSON.stringify(seen));
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sampled } from "@quorate/testkit/scale";
 import { readAll, restoreInto } from "../kv/store-under-test.ts";
 import { AskedMachine, AskedModel } from "./asked-store.ts";
 import type { EtcdOperation } from "./operations.ts";
@@ -20,7 +21,7 @@ test("KvStateMachine: answers 2,000 operations as etcd did", () => {
 });
 
 test("KvStateMachine: is as the model of etcd, its events too, across snapshots", () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= sampled(12); seed++) {
     let asked = new AskedMachine();
     let store = new StoreAsEtcd(asked);
     const model = new StoreAsEtcd(new AskedModel());

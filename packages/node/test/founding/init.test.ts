@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestError } from "@quorate/client/lib";
+import { sampled } from "@quorate/testkit/scale";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
 import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
@@ -46,7 +47,7 @@ test("init: a second call changes nothing", async (t) => {
 });
 
 test("init: two calls at once both succeed, with one lineage", async (t) => {
-  for (let seed = 0; seed < 4; seed++) {
+  for (let seed = 0; seed < sampled(4); seed++) {
     const { site, n3 } = threeHosts(t, seed);
     site.startAll();
     await site.stage.runFor(100);

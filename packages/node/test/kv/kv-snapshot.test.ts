@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
+import { sampled } from "@quorate/testkit/scale";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/encoding/snapshot-error.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
@@ -175,7 +176,7 @@ function refusesEachDamage(stream: Buffer): void {
   target.put("old", "state");
   const before = target.machine.stateHash();
   for (let at = 0; at < stream.length; at++) {
-    for (const flip of [0x01, 0x80, 0xff]) {
+    for (const flip of [0x01, 0x80, 0xff].slice(0, sampled(3))) {
       const damaged = Buffer.from(stream);
       damaged[at] = (damaged[at] ?? 0) ^ flip;
       assert.throws(() => restoreInto(target.machine, damaged, 100), KvSnapshotError);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
 import type { KeyRange, KeyRecord, RangeSelection } from "@quorate/wire";
+import { sampled } from "@quorate/testkit/scale";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { bytes, rangeAt, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
 
@@ -14,7 +15,7 @@ interface Version {
 
 const LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const KEYS = LONG ? 40_000 : 4000;
-const STEPS = LONG ? 400_000 : 24_000;
+const STEPS = LONG ? 400_000 : sampled(24_000);
 const LOOK_EVERY = LONG ? 2000 : 400;
 
 /** Keys of many lengths, many of which begin alike; all bytes occur. */

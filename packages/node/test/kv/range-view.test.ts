@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { Compare, RangeSelection } from "@quorate/wire";
 import { Code, RangeResponse, RangeStreamResponse, TxnResponse } from "@quorate/wire/etcd";
 import { SeededRandom } from "@quorate/wire/random";
+import { sampled } from "@quorate/testkit/scale";
 import type { Backend } from "../../src/api/etcd/backend.ts";
 import type { Call } from "../../src/api/etcd/rpc.ts";
 import { hashKeys } from "../../src/api/etcd/services/cluster/hash-kv.ts";
@@ -117,7 +118,7 @@ function randomSelection(random: SeededRandom, store: Store, keys: number): Rang
 }
 
 test("range view: a reply in slices is the reply in one piece, while the store changes and compacts", () => {
-  for (let seed = 0; seed < 60; seed++) {
+  for (let seed = 0; seed < sampled(60); seed++) {
     const random = new SeededRandom(`slices ${seed}`);
     const store = new Store(random.pick([0, 2 ** 31 - 100, 1.9e15]));
     const keys = seed % 12 === 0 ? 6000 : 120;

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry, RaftMessage } from "@quorate/wire";
 import fc from "fast-check";
+import { sampled } from "@quorate/testkit/scale";
 import { checkState, ContradictionError } from "../../src/raft/index.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { entry, ServerUnderTest, TICKS } from "../harness/hand-driven/server-under-test.ts";
@@ -107,7 +108,7 @@ test("Hostile: whatever decodes is borne, in any role: no exception, no broken s
         checkState(server.core);
       }
     }),
-    { numRuns: 1500 },
+    { numRuns: sampled(1500) },
   );
   assert.deepEqual([...roles].sort(), ["candidate", "follower", "leader", "preCandidate"]);
   assert.equal(seen.size, 9);

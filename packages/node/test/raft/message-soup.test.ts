@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { LogIndex, NodeId } from "@quorate/wire";
 import fc from "fast-check";
 import { SeededRandom } from "@quorate/wire/random";
+import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
 import { allMembers } from "../../src/raft/index.ts";
 import type { Read } from "../../src/sim/stepped/cluster.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
@@ -193,8 +194,8 @@ function recover(soup: Soup): void {
 const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
 
 for (const [size, numRuns] of [
-  [3, isLong ? 400 : 120],
-  [5, isLong ? 200 : 60],
+  [3, isLong ? 400 : sampled(120)],
+  [5, isLong ? 200 : sampled(60)],
 ] as const) {
   test(`Soup: ${size} servers, any order of messages, writes, crashes, changes of members, snapshots: Figure 3 holds at every step`, () => {
     let commits = 0;
@@ -224,6 +225,7 @@ for (const [size, numRuns] of [
       // In so few runs other seeds at times bring too little of what is counted below.
       isLong ? { numRuns } : { numRuns, seed: size },
     );
+    if (IS_SAMPLE) return;
     assert.ok(commits > numRuns, `only ${commits} commits`);
     assert.ok(leaders > numRuns, `only ${leaders} steps with a leader`);
     assert.ok(answered > 0, "no read was answered");

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
+import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { VERSION_BYTES } from "../../src/kv/mvcc/version-pins.ts";
 import { STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
@@ -330,12 +331,13 @@ function runGenerated(seed: number): Set<string | null> {
 
 test("retention: generated workloads keep all that has room, and stay within the limits", () => {
   const causes = new Set<string | null>();
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= sampled(12); seed++) {
     try {
       for (const cause of runGenerated(seed)) causes.add(cause);
     } catch (error) {
       throw new Error(`seed ${seed} fails`, { cause: error });
     }
   }
+  if (IS_SAMPLE) return;
   assert.deepEqual(causes, new Set([null, "quota", "history-bytes"]));
 });

@@ -11,6 +11,7 @@ import type { EntryId, LogEntry } from "@quorate/wire";
 import { until } from "@quorate/testkit/eventually";
 import { pause } from "@quorate/testkit/real-time";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { sampled } from "@quorate/testkit/scale";
 import { InvariantError } from "../../src/raft/index.ts";
 import type {
   HardState,
@@ -295,7 +296,7 @@ test("SqliteStorage: is an array with a term, whatever is written and reopened",
     await storage.close();
     fs.rmSync(directory, { recursive: true });
   });
-  await fc.assert(property, { numRuns: 12 });
+  await fc.assert(property, { numRuns: sampled(12) });
 });
 
 test("SqliteStorage: removes what a snapshot replaced, and gives its room back", async (t) => {

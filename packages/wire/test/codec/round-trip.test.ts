@@ -6,6 +6,7 @@ import fc from "fast-check";
 import type { WireMessage } from "../../src/index.ts";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "../../src/index.ts";
 import { messagesByType } from "../arbitraries.ts";
+import { sampled } from "../../../testkit/src/scale.ts";
 
 for (const [type, arbitrary] of Object.entries<fc.Arbitrary<WireMessage>>(messagesByType)) {
   test(`${type}: decodes to what was encoded, whatever the fields`, () => {
@@ -15,7 +16,7 @@ for (const [type, arbitrary] of Object.entries<fc.Arbitrary<WireMessage>>(messag
         assert.equal(new DataView(frame.buffer, frame.byteOffset).getUint32(0), frame.length - 4);
         assert.deepEqual(decodeBody(frame.subarray(FRAME_PREFIX_BYTES)), message);
       }),
-      { numRuns: 150 },
+      { numRuns: sampled(150) },
     );
   });
 }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 
 import { decodeSegment, encodeSegment } from "@quorate/wire/backup";
 
+import { sampled } from "@quorate/testkit/scale";
 import { metricsText } from "../../../src/archive/writer/metrics-server.ts";
 import { ArchiveWorld } from "./archive-world.ts";
 import type { SimArchiver } from "./sim-archiver.ts";
@@ -170,7 +171,7 @@ test("archiver: a restore and a revert of all disks each begin a lineage, also w
 });
 
 test("archiver: a full backup from after a revert does not enter the old lineage", async () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (let seed = 1; seed <= sampled(8); seed++) {
     const [world, old] = await running();
     const { cluster } = world;
     old.isKilled = true;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { scaled } from "../../../../testkit/src/scale.ts";
+import { sampled, scaled } from "@quorate/testkit/scale";
 import { ArchiveWorld } from "./archive-world.ts";
 
 const RETENTION_MS = 15_000;
@@ -50,7 +50,7 @@ function checkLag(world: ArchiveWorld): void {
   }
 }
 
-for (let seed = 1; seed <= scaled(12, 400); seed++) {
+for (let seed = 1; seed <= scaled(sampled(12), 400); seed++) {
   test(`archiver: keeps lineages apart and whole under faults, and recovers (seed ${seed})`, async () => {
     const world = new ArchiveWorld(seed, RETENTION_MS);
     const { random, cluster, archivers } = world;

@@ -1,5 +1,6 @@
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
+import { sampled, scaled } from "@quorate/testkit/scale";
 import { decodeCommand, encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../../src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../../src/kv/primitives/features.ts";
@@ -7,7 +8,7 @@ import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import { StoreChecker } from "../../../src/sim/checkers/store-checker.ts";
 import { StoreWorkload } from "../../../../sim/src/clients/store-workload.ts";
 
-const SEEDS = process.env["QUORATE_LONG_TESTS"] === "1" ? 1000 : 30;
+const SEEDS = scaled(sampled(30), 1000);
 const CHANGES = 300;
 
 function checkSeed(seed: number): void {

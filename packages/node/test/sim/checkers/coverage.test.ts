@@ -68,7 +68,7 @@ test("Coverage: what cleaning up does to the nodes is no fault that happened", a
 
 test("Coverage: a campaign of few seeds may miss something, one of many is vacuous", async () => {
   const campaign = new Campaign();
-  await campaign.run(1);
+  await campaign.run(23);
   assert.ok(campaign.seedCount < EFFECTIVE_SEEDS_MIN);
   assert.notDeepEqual(campaign.coverage.missing(), [], "one seed does not show everything");
   assert.deepEqual(campaign.vacuousMarks(), []);

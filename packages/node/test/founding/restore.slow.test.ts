@@ -5,6 +5,7 @@ import { clientHello } from "@quorate/wire";
 import type { RestoreResult, UploadSource } from "@quorate/wire/founding";
 import { restoreCluster } from "@quorate/wire/founding";
 import { Dialer } from "@quorate/wire/net";
+import { sampled } from "@quorate/testkit/scale";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
@@ -160,7 +161,7 @@ test("restore: a restore that is resumed much later gets a current revision", as
 });
 
 test("restore: two calls at once with one backup both succeed", async (t) => {
-  for (let seed = 0; seed < 4; seed++) {
+  for (let seed = 0; seed < sampled(4); seed++) {
     const { site, n3 } = blankHosts(t, MONDAY, seed);
     await site.stage.runFor(100);
     const runs = [site.init(10_000)];

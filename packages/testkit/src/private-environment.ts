@@ -1,0 +1,63 @@
+/**
+ * Importing this gives the process and its children an empty home, and removes every variable that
+ * is not listed here. An operator's shell names real clusters, credentials and proxies, for Quorate
+ * and for the other programs that tests start, so no list of dangerous variables would be complete.
+ */
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { USER_ENVIRONMENT } from "./user-environment.ts";
+
+const KEPT: ReadonlySet<string> = new Set([
+  // Where programs, libraries and temporary files are, and whether npm has extended the PATH.
+  "PATH",
+  "npm_command",
+  "LD_LIBRARY_PATH",
+  "NIX_LD",
+  "NIX_LD_LIBRARY_PATH",
+  "TMPDIR",
+  // How results are reported.
+  "TERM",
+  "NO_COLOR",
+  "NODE_TEST_CONTEXT",
+  "NODE_V8_COVERAGE",
+  // The documented inputs of tests and proofs.
+  "DEBIAN_SUITE",
+  "QUORATE_LONG_TESTS",
+  "QUORATE_POWER_SEED",
+  "QUORATE_POWER_TRACE",
+  "QUORATE_SEED",
+]);
+
+/** Tells a child process that its variables come from a test, and not from the user. */
+const IS_PRIVATE = "QUORATE_PRIVATE_ENVIRONMENT";
+
+/** Node.js has already applied these two, and either can send its requests to a proxy. */
+function restartWithoutNodeOptions(): void {
+  const { NODE_OPTIONS, NODE_USE_ENV_PROXY, ...others } = USER_ENVIRONMENT;
+  if (NODE_OPTIONS === undefined && NODE_USE_ENV_PROXY === undefined) return;
+  const { execPath, execArgv, argv } = process;
+  process.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], others);
+}
+
+function createHome(): string {
+  const home = mkdtempSync(join(realpathSync(tmpdir()), "quorate-home-"));
+  process.on("exit", () => rmSync(home, { recursive: true, force: true, maxRetries: 5 }));
+  // In a container, the checkout often belongs to another user. Its code is already running.
+  const checkout = JSON.stringify(join(import.meta.dirname, "../../.."));
+  writeFileSync(join(home, ".gitconfig"), `[safe]\n\tdirectory = ${checkout}\n`);
+  writeFileSync(join(home, ".npmrc"), "update-notifier=false\n");
+  return home;
+}
+
+if (process.env[IS_PRIVATE] === undefined) {
+  restartWithoutNodeOptions();
+  for (const name of Object.keys(process.env)) if (!KEPT.has(name)) delete process.env[name];
+  Object.assign(process.env, {
+    [IS_PRIVATE]: "1",
+    HOME: createHome(),
+    LANG: process.platform === "darwin" ? "en_US.UTF-8" : "C.UTF-8",
+    SHELL: "/bin/sh",
+    TZ: "UTC",
+  });
+}
