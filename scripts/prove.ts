@@ -1,4 +1,4 @@
-/** Runs the long proofs one after another, in full or in part, and reports which passed. */
+/** Runs the long proofs, in full or in part, and reports which passed. */
 import "./terminal/closed-output.ts";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -17,7 +17,7 @@ import {
 
 const HELP = `Usage: npm run prove [-- [options] [proof ...]]
 
-Runs the long proofs, one after another. By default it runs all of them:
+Runs the long proofs. By default it runs all of them:
 
 ${PROOFS.map(describe).join("\n")}
 
@@ -37,16 +37,33 @@ function describe({ name, what, whole, part }: Proof): string {
   return `  ${name.padEnd(9)}${minutes.join(" /")} min  ${what}`;
 }
 
+/**
+ * How a proof shares the machine. The output of one in the `background` is printed when it ends, and
+ * those that run `beside` it leave it the CPU time that it needs.
+ */
+type Placement = "alone" | "background" | "beside";
+
 /** Runs a script as its npm command would; Ctrl-C reaches it too. Resolves to its exit code. */
-async function runScript([script = "", ...args]: readonly string[]): Promise<number> {
+async function runScript(
+  [script = "", ...args]: readonly string[],
+  placement: Placement,
+): Promise<number> {
   const command = ["--conditions=@quorate/source", join(import.meta.dirname, script), ...args];
-  const child = spawn(process.execPath, command, { stdio: "inherit" });
+  const child =
+    placement === "beside"
+      ? spawn("nice", ["-n", "5", process.execPath, ...command], { stdio: "inherit" })
+      : spawn(process.execPath, command, { stdio: placement === "alone" ? "inherit" : "pipe" });
+  const output: Buffer[] = [];
+  for (const stream of [child.stdout, child.stderr]) {
+    stream?.on("data", (chunk: Buffer) => output.push(chunk));
+  }
   const stop = (): void => {
     child.kill("SIGTERM");
   };
   process.once("SIGTERM", stop);
-  const [code] = (await once(child, "exit")) as [number | null];
+  const [code] = (await once(child, "close")) as [number | null];
   process.off("SIGTERM", stop);
+  process.stdout.write(Buffer.concat(output));
   return code ?? INTERRUPTED;
 }
 
@@ -79,20 +96,34 @@ async function main(): Promise<number> {
   const { proofs, seed } = given;
   let isInterrupted = false;
   // The running proof also receives the signal, and reports its results so far.
-  process.on("SIGINT", () => {
-    isInterrupted = true;
-  });
+  for (const signal of ["SIGINT", "SIGTERM"]) {
+    process.on(signal, () => {
+      isInterrupted = true;
+    });
+  }
   const lines: string[] = [];
   let failed = 0;
-  for (const { name, whole, part } of proofs) {
-    if (isInterrupted) break;
+  const prove = async ({ name, whole, part }: Proof, placement: Placement): Promise<void> => {
+    if (isInterrupted) return;
     const { command, minutes } = seed === null ? whole : (part?.(seed) ?? whole);
     process.stdout.write(`\n${name}: about ${minutes} min\n`);
     const began = performance.now();
-    const code = await runScript(command);
+    const code = await runScript(command, placement);
     if (code !== 0) failed += 1;
     const took = ((performance.now() - began) / 60_000).toFixed(1);
     lines.push(`${code === 0 ? "ok  " : "FAIL"} ${name.padEnd(9)} ${took.padStart(5)} min`);
+  };
+  // The simulator uses every core, and its results do not depend on its speed.
+  const simulated = proofs.filter(({ whole }) => whole.command[0] === "simulate.ts");
+  const light =
+    seed === null || simulated.length === 0
+      ? []
+      : proofs.filter(({ isPartLight }) => isPartLight === true);
+  const background = light.map((proof) => prove(proof, "background"));
+  for (const proof of simulated) await prove(proof, light.length === 0 ? "alone" : "beside");
+  await Promise.all(background);
+  for (const proof of proofs) {
+    if (!light.includes(proof) && !simulated.includes(proof)) await prove(proof, "alone");
   }
   process.stdout.write(`\n${lines.join("\n")}\n`);
   if (isInterrupted) return INTERRUPTED;

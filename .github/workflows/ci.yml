@@ -14,14 +14,19 @@ concurrency:
 
 jobs:
   test:
-    name: ${{ matrix.os }}
+    name: ${{ matrix.command }} (${{ matrix.os }})
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
         include:
-          - { os: ubuntu-latest, command: .ci/run }
+          # The steps of .ci/run, side by side.
+          - { os: ubuntu-latest, command: npm run verify }
+          - { os: ubuntu-latest, command: npm test -- --all }
+          - { os: ubuntu-latest, command: npm run prove -- --part }
+          # What a newcomer runs.
+          - { os: ubuntu-latest, command: npm test }
           - { os: macos-latest, command: npm test }
     steps:
       - uses: actions/checkout@v5

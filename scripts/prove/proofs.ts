@@ -15,6 +15,8 @@ export interface Proof {
   readonly whole: Run;
   /** Some of it, drawn by `seed`. Absent: it needs a quiet machine, or downloads. */
   readonly part?: (seed: string) => Run;
+  /** Whether its part leaves cores idle, so that the simulator runs beside it. */
+  readonly isPartLight?: boolean;
 }
 
 /** Tests that have a long form (`npm test -- --long`), as parts of their paths. */
@@ -96,6 +98,7 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "chaos",
+    isPartLight: true,
     what: "real processes under every fault that this machine allows; the history is checked",
     whole: { minutes: 11, command: ["chaos.ts", "--minutes", "10"] },
     part: (seed) => ({ minutes: 3.5, command: ["chaos.ts", "--minutes", "3", "--seed", seed] }),
@@ -129,7 +132,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "deploy",
     what: "real tools accept the files of quorate new; five hosts follow the deployment guide",
-    whole: { minutes: 18, command: ["deploy.ts"] },
+    whole: { minutes: 24, command: ["deploy.ts"] },
   },
   {
     name: "archive",
@@ -148,14 +151,15 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "bugs",
+    isPartLight: true,
     what: "the simulator and the fuzzer find bugs that are planted in the product",
     whole: { minutes: 18, command: ["test.ts", "--long", "/proof/"] },
-    part: (seed) => ({ minutes: 0.5, command: ["test.ts", "--long", pick(BUGS, seed)] }),
+    part: (seed) => ({ minutes: 1.5, command: ["test.ts", "--long", pick(BUGS, seed)] }),
   },
   {
     name: "mutants",
     what: "a test fails for each broken Raft rule, past bug and disabled safeguard of a command",
-    whole: { minutes: 12, command: ["mutants.ts"] },
+    whole: { minutes: 14, command: ["mutants.ts"] },
     part: (seed) => ({
       minutes: 0.5,
       command: ["mutants.ts", "--random", "10", "--seed", seed],

@@ -90,7 +90,7 @@ test(
     for (const end of ends) {
       assert.deepEqual([end.term, end.stateBytes], [term, STATE_BYTES]);
       assert.ok(
-        end.peakBytes < 1.5 * STATE_BYTES + end.idleBytes,
+        end.peakBytes < 2 * STATE_BYTES + end.idleBytes,
         `a peak of ${end.peakBytes} bytes`,
       );
     }

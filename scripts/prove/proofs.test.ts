@@ -1,0 +1,15 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { PROOFS } from "./proofs.ts";
+
+test("proofs: the scheduled workflow has a job for each", () => {
+  const workflow = readFileSync(
+    new URL("../../.github/workflows/proofs.yml", import.meta.url),
+    "utf8",
+  );
+  assert.deepEqual(
+    workflow.match(/(?<=^ +- )[a-z-]+$/gmu),
+    PROOFS.map(({ name }) => name),
+  );
+});
