@@ -53,7 +53,7 @@ class ThreadJob extends EventEmitter {
     thread.postMessage({ port: port2, data }, [port2]);
   }
 
-  postMessage(message: unknown, transfer: readonly Transferable[] = []): void {
+  postMessage(message: unknown, transfer: Transferable[] = []): void {
     this.#port.postMessage(message, transfer);
   }
 

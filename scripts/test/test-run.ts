@@ -15,10 +15,6 @@ const SLOWEST = 10;
 const EXEC_ARGV = [
   "--conditions=@quorate/source",
   ...HEAP_FLAGS,
-  // Most code is hot for one test only, and optimizing it would cost more than it saves.
-  "--invocation-count-for-maglev=2000",
-  "--invocation-count-for-turbofan=50000",
-  "--no-flush-bytecode",
   `--import=${join(import.meta.dirname, "storage-thread.ts")}`,
 ];
 

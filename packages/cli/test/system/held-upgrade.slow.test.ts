@@ -53,7 +53,8 @@ for (const { release, held, refusal } of RELEASES) {
         /Mixed versions: .*\(reads up to format 10\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
       );
       await eventually("a refusal that names the old members", async () => {
-        const { code, stderr } = await site.run("finish-upgrade", "-y");
+        // The command waits for the old members until its timeout.
+        const { code, stderr } = await site.run("finish-upgrade", "-y", "--timeout", "2s");
         assert.notEqual(code, 0);
         return refusal.exec(stderr);
       });

@@ -94,7 +94,8 @@ const COMMANDS = [
   ["help", "exit-codes"],
   ["version"],
   ["down", "--purge", "-y"],
-  ["status"],
+  // Without endpoints, it would ask the user's own cluster at the default port.
+  ["status", "--endpoints", "127.0.0.1:1"],
 ] as const;
 
 /** The same for the commands that 179b542 added. They run after the first of {@link COMMANDS}. */

@@ -167,7 +167,14 @@ test(
   async (t) => {
     const target = await startTarget(t);
     const before = memoryOf(target.pid, "VmRSS");
-    const sockets = await Promise.all(Array.from({ length: 1000 }, () => openSocket(target.port)));
+    const sockets: Socket[] = [];
+    while (sockets.length < 1000) {
+      // macOS queues only 128 connections for a port. A served client shows that the queue is empty.
+      sockets.push(
+        ...(await Promise.all(Array.from({ length: 100 }, () => openSocket(target.port)))),
+      );
+      await assertServes(target, `beside ${sockets.length}`);
+    }
     const beganMs = realTimeMs();
     const servedMs = await assertServes(target, "beside a thousand");
     await Promise.all(sockets.map((socket) => closed(socket)));
