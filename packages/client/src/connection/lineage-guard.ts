@@ -244,10 +244,17 @@ export class LineageGuard {
     });
     // Members reject a node that was restored alone, so if it has a leader, they all share its lineage.
     if (found.kind === "superseded" || 2 * taken.length > voterLinks.length) {
-      this.#follow(next, found.refusal.message);
+      if (this.#mayRepinTo(link)) this.chooseAgain([link.endpoint]);
+      else this.#follow(next, found.refusal.message);
     } else {
       for (const one of voterLinks) one.warm();
     }
+  }
+
+  /** Whether nothing depends on the lineage yet, because a node without a leader merely replied first. */
+  #mayRepinTo({ endpoint }: NodeLink): boolean {
+    if (!this.#mayDecide(endpoint) || this.#trusted.size > 0) return false;
+    return this.#lineage.revision === 0 && !this.#view.hasSeenLeader();
   }
 
   #follow(next: PinnedLineage, why: string): void {

@@ -102,3 +102,19 @@ for (const clusterId of ["main", "other"]) {
     await assert.rejects(scene.until(client.get("k")), MIXED);
   });
 }
+
+for (const at of [0, 1, 2]) {
+  test(`endpoints: a new client's first call succeeds if n${at + 1} has the volume of an earlier cluster`, async (scene) => {
+    const earlier = await scene.cluster({ name: "earlier", clusterId: "main" });
+    earlier.stop();
+    const main = await scene.cluster();
+    main.servers[at]?.crash(true);
+    earlier.servers[at]?.start();
+    await scene.runFor(2000);
+    for (let number = 1; number <= 8; number++) {
+      const { client } = scene.program(`app${number}`, { endpoints: main.endpoints });
+      await scene.until(client.put("k", "v"));
+      assert.equal(main.lineage.revision, number);
+    }
+  });
+}
