@@ -238,11 +238,15 @@ function chooseNode() {
 async function install(inputs) {
   const began = performance.now();
   progress("Installing dependencies (about ten seconds the first time)…");
-  installed.discard();
-  // npm would run on it, and it may be what is damaged.
-  remove("node_modules/.bin/node");
+  // One that is only outdated is updated in place, so that it still works if the update fails.
+  const isDamaged = !installed.intactInputs()?.startsWith(`${nativePlatform()} `);
+  if (isDamaged) {
+    installed.discard();
+    // npm would run on it, and it may be what is damaged.
+    remove("node_modules/.bin/node");
+  }
   const pnpm = await fetchPnpm();
-  for (const path of listModules()) remove(path);
+  if (isDamaged) for (const path of listModules()) remove(path);
   await runInstaller(pnpm, [
     "install",
     "--frozen-lockfile",
@@ -275,7 +279,13 @@ async function bundle(installation) {
   if (bundled.isIntact(inputs)) return;
   bundled.discard();
   await runBuilder(["scripts/bundle.ts"]);
-  bundled.save(["dist"], inputs);
+  bundled.save(
+    [
+      "dist",
+      ...listFolder("packages/client/dist").filter((path) => /\/client\.[^/]+$/u.test(path)),
+    ],
+    inputs,
+  );
 }
 
 /** Runs `action`, which compiles. If earlier output is damaged, the compiler starts from scratch. */
@@ -397,7 +407,11 @@ async function main([step, ...args]) {
     const why = `this is Node ${process.versions.node}; setup needs ${NODE_MAJOR_MIN} or newer`;
     throw new StepError("this Node is too old", why, "https://nodejs.org/en/download");
   }
-  await exclusively(() => prepare(step));
+  await exclusively(() => prepare(step)).catch((error) => {
+    if (error.code !== "EACCES") throw error;
+    const why = `${error.message}; a run with sudo may have left it`;
+    throw new StepError("the clone cannot be updated", why, 'sudo chown -R "$USER" .');
+  });
   return STEPS[step](args);
 }
 

@@ -21,15 +21,19 @@ export class Inventory {
 
   /** Whether the step finished with these inputs, and all its files are intact. Others are ignored. */
   isIntact(inputs = "") {
+    return this.intactInputs() === inputs;
+  }
+
+  /** The inputs with which the step finished, or null if any of its files is damaged. */
+  intactInputs() {
     try {
-      const saved = JSON.parse(fs.readFileSync(this.#file, "utf8"));
-      return (
-        saved.inputs === inputs &&
-        saved.files.every(([path, description]) => this.#describe(path) === description)
-      );
+      const { inputs, files } = JSON.parse(fs.readFileSync(this.#file, "utf8"));
+      return files.every(([path, description]) => this.#describe(path) === description)
+        ? inputs
+        : null;
     } catch {
       // A file is missing, or the inventory itself is missing or incomplete.
-      return false;
+      return null;
     }
   }
 
@@ -51,7 +55,10 @@ export class Inventory {
     };
     for (const path of paths) visit(path);
     fs.mkdirSync(dirname(this.#file), { recursive: true });
-    fs.writeFileSync(this.#file, JSON.stringify({ inputs, files }));
+    const text = JSON.stringify({ inputs, files });
+    // A run with nothing to build must not need to write, because `sudo` may have left the file.
+    if (fs.existsSync(this.#file) && fs.readFileSync(this.#file, "utf8") === text) return;
+    fs.writeFileSync(this.#file, text);
   }
 
   #describe(path, stats = fs.lstatSync(`${this.#root}/${path}`)) {

@@ -12,6 +12,7 @@ const SCRIPT_FOLDERS = [
   "bin",
   "packages/cli/bin",
   "packages/node/bin",
+  "scripts/bootstrap",
   "scripts/deploy",
   "scripts/deploy/stand-ins",
 ];
