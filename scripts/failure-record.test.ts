@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { FailureRecord } from "./failure-record.ts";
+
+const skip = spawnSync("git", ["--version"]).status !== 0 && "needs git";
 
 class Tree {
   readonly root = mkdtempSync(join(tmpdir(), "quorate-tree-"));
@@ -38,7 +40,7 @@ class Tree {
 
 const read = (...path: string[]): string => readFileSync(join(...path), "utf8");
 
-test("FailureRecord: restores the sources as they were when the run started", (t) => {
+test("FailureRecord: restores the sources as they were when the run started", { skip }, (t) => {
   const tree = new Tree(t);
   const commit = tree.commit();
   tree.git("config", "diff.noprefix", "true");
@@ -60,27 +62,35 @@ test("FailureRecord: restores the sources as they were when the run started", (t
   assert.doesNotMatch(read(folder, "changes.diff"), /installed/u);
 });
 
-test("FailureRecord: writes nothing without a failure, and no diff for a clean tree", (t) => {
-  const tree = new Tree(t);
-  const commit = tree.commit();
-  const record = new FailureRecord("test", tree.root);
-  assert.equal(record.commit, commit.slice(0, 12));
-  assert.ok(!existsSync(join(tree.root, ".quorate")));
-  record.add("seed 7 failed");
-  assert.ok(!existsSync(join(record.folder ?? "", "changes.diff")));
-});
-
-test("FailureRecord: copies the sources of a tree without git, also inside another repository", (t) => {
-  const [alone, outer] = [new Tree(t), new Tree(t)];
-  outer.write("inner/src/old.ts", "committed\n");
-  outer.commit();
-  for (const root of [alone.root, join(outer.root, "inner")]) {
-    const record = new FailureRecord("simulate", root);
-    assert.equal(record.commit, "unknown");
+test(
+  "FailureRecord: writes nothing without a failure, and no diff for a clean tree",
+  { skip },
+  (t) => {
+    const tree = new Tree(t);
+    const commit = tree.commit();
+    const record = new FailureRecord("test", tree.root);
+    assert.equal(record.commit, commit.slice(0, 12));
+    assert.ok(!existsSync(join(tree.root, ".quorate")));
     record.add("seed 7 failed");
-    const folder = record.folder ?? assert.fail("nothing was saved");
-    assert.match(read(folder, "failures.txt"), /commit unknown.*seed 7/su);
-    assert.equal(read(folder, "sources/src/old.ts"), "committed\n");
-    assert.ok(!existsSync(join(folder, "sources/node_modules")));
-  }
-});
+    assert.ok(!existsSync(join(record.folder ?? "", "changes.diff")));
+  },
+);
+
+test(
+  "FailureRecord: copies the sources of a tree without git, also inside another repository",
+  { skip },
+  (t) => {
+    const [alone, outer] = [new Tree(t), new Tree(t)];
+    outer.write("inner/src/old.ts", "committed\n");
+    outer.commit();
+    for (const root of [alone.root, join(outer.root, "inner")]) {
+      const record = new FailureRecord("simulate", root);
+      assert.equal(record.commit, "unknown");
+      record.add("seed 7 failed");
+      const folder = record.folder ?? assert.fail("nothing was saved");
+      assert.match(read(folder, "failures.txt"), /commit unknown.*seed 7/su);
+      assert.equal(read(folder, "sources/src/old.ts"), "committed\n");
+      assert.ok(!existsSync(join(folder, "sources/node_modules")));
+    }
+  },
+);
