@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 import { startCluster } from "../packages/node/src/embedding/index.ts";
 import { createClusterKey, serializeClusterKey } from "../packages/wire/src/pki/index.ts";
 import * as programs from "./compatibility/programs.ts";
@@ -82,7 +83,11 @@ test("publint and attw find no fault in either package", async () => {
 test("on a machine with Node.js 20 the command downloads its own once, and leaves the project's", async () => {
   assert.equal(existsSync(join(project.folder, "node_modules/.bin/node")), false);
   const version: Command = ["node_modules/.bin/quorate", "version"];
-  assert.match(await succeeds(version, node("oldest")), /Downloading Node\.js/u);
+  // The download needs the user's registry and proxy.
+  const settings = Object.entries(USER_ENVIRONMENT).filter(([name]) => !name.startsWith("QUORATE"));
+  const first = await project.run(version, node("oldest"), Object.fromEntries(settings));
+  assert.equal(first.code, 0, first.output);
+  assert.match(first.output, /Downloading Node\.js/u);
   const again = await succeeds(version, node("oldest"));
   assert.doesNotMatch(again, /Downloading/u);
   assert.ok(again.includes(`Node.js ${process.version}`), again);

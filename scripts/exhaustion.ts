@@ -7,6 +7,7 @@ import { LimitedCluster } from "./exhaustion/limited-cluster.ts";
 import { MemoryCgroup } from "./exhaustion/memory-cgroup.ts";
 import { proveInFolder } from "./prove/parts.ts";
 import { INTERRUPTED, readOptions } from "./terminal/read-options.ts";
+import { requireFreePorts } from "./terminal/own-ports.ts";
 
 const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [options]
 
@@ -39,6 +40,7 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return values.help ? 0 : 2;
   }
+  await requireFreePorts(basePort, 23);
   await using resources = new AsyncDisposableStack();
   const limits: MemoryCgroup[] = [];
   try {

@@ -7,6 +7,7 @@ import { Stage } from "../etcd/stage.ts";
 import { buildGoLoad, goLoadCommand, whyNoGoLoad } from "./go-load.ts";
 import type { RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
+import { requireFreePorts } from "../terminal/own-ports.ts";
 
 interface EtcdStatus {
   readonly Status: { readonly leader: number; readonly header: { readonly member_id: number } };
@@ -32,6 +33,7 @@ export class EtcdSystem implements System {
   async start(): Promise<RunningSystem> {
     buildGoLoad();
     const folder = mkdtempSync(join(tmpdir(), "quorate-bench-etcd-"));
+    await requireFreePorts(this.#basePort, 6);
     const stage = new Stage(folder, this.#basePort);
     const urls = await startRealEtcd(stage, { size: 3, flags: "--log-level error" });
     const endpoints = urls.map((url) => new URL(url).host).join(",");

@@ -14,6 +14,7 @@ import { loadCommandOf } from "./quorate-system.ts";
 import type { FollowerRound } from "./report.ts";
 import { runLoad } from "./run.ts";
 import type { Workload } from "./workloads.ts";
+import { requireFreePorts } from "../terminal/own-ports.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const FLAGS = [
@@ -64,6 +65,7 @@ async function withNodes<T>(
   use: (endpoints: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-followers-"));
+  await requireFreePorts(basePort, clones.length);
   const endpoints = clones.map((_, at) => `127.0.0.1:${basePort + at}`);
   const members = endpoints.map((endpoint, at) => `n${at + 1}=${endpoint}`).join(",");
   const nodes = clones.map((clone, at) => {

@@ -76,9 +76,10 @@ export class Project {
   run(
     [program, ...args]: Command,
     machineNode: string = process.execPath,
+    inherited: NodeJS.ProcessEnv = process.env,
   ): Promise<{ code: unknown; output: string }> {
     const env = {
-      ...process.env,
+      ...inherited,
       PATH: `${dirname(machineNode)}${delimiter}${process.env["PATH"]}`,
       XDG_CACHE_HOME: join(this.folder, ".cache"),
       XDG_STATE_HOME: join(this.folder, ".state"),

@@ -14,6 +14,7 @@ import { fill, hashOfKeys, overwriteSomeKey } from "./filled-store.ts";
 import { LocalNodes } from "./local-nodes.ts";
 import { printFigure } from "./print.ts";
 import { SteadyNodes } from "./steady-nodes.ts";
+import { requireFreePorts } from "../terminal/own-ports.ts";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/archive.ts [options]
 
@@ -82,6 +83,7 @@ async function overwrite(nodes: SteadyNodes, keys: number, goesOn: () => boolean
 
 /** Returns the hash of the archived keys. */
 async function archiveChanges(target: string, changes: number): Promise<string> {
+  await requireFreePorts(basePort, 4);
   await using nodes = new SteadyNodes(basePort);
   await nodes.client.txn({ success: [] });
   await using archiver = startArchiver(nodes, target);
@@ -178,6 +180,7 @@ async function measureWriters(nodes: SteadyNodes, keys: number, target: string):
 
 /** Archives a filled store at `target`, and then measures the writers. Returns the archive's hash. */
 async function measureStore(keys: number, target: string): Promise<string> {
+  await requireFreePorts(basePort, 4);
   await using nodes = new SteadyNodes(basePort);
   await fill(nodes.client, keys);
   {

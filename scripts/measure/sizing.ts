@@ -3,6 +3,7 @@ import "@quorate/testkit/private-environment";
 import { parseArgs } from "node:util";
 import "../terminal/closed-output.ts";
 import { measureSizing } from "./sizing-run.ts";
+import { requireFreePorts } from "../terminal/own-ports.ts";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/sizing.ts [options]
 
@@ -29,6 +30,8 @@ const { values } = parseArgs({
     help: { type: "boolean", default: false },
   },
 });
+
+if (!values.help) await requireFreePorts(Number(values["base-port"]), 3);
 
 const MIB = 1024 * 1024;
 const HEADINGS = [

@@ -13,6 +13,10 @@ import {
 } from "../chaos/isolation.ts";
 import { report } from "../deploy/terminal.ts";
 import { INTERRUPTED, readOptions } from "../terminal/read-options.ts";
+import { requireFreePorts } from "../terminal/own-ports.ts";
+
+/** No part uses more ports than this. */
+const PORTS_MAX = 100;
 
 interface Proof {
   /** The entry script, which is run again inside new namespaces. */
@@ -51,6 +55,7 @@ export async function proveParts(proof: Proof): Promise<number> {
       return await runInside(found, script).exitCode;
     }
     report("skipped", why);
+    await requireFreePorts(basePort, PORTS_MAX);
   }
   let exitCode = 0;
   for (const [name, prove] of Object.entries(parts)) {
