@@ -1,5 +1,5 @@
 import type { LogIndex, NodeEvent, NodeEventKind, NodeId, NodeStatus } from "@quorate/wire";
-import { isSlow, pacedMs } from "@quorate/wire";
+import { decodeEventName, isSlow, pacedMs } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
@@ -265,7 +265,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     verdict: causes.length > 0 ? took : `${took} ${otherwise}`,
     causes,
     facts: recent
-      .filter(({ kind }) => kind === "persistSlow")
+      .filter((event) => decodeEventName(event) === "persistSlow")
       .toSorted((a, b) => a.wallMs - b.wallMs)
       .slice(-FACTS_PER_NODE)
       .map(({ id, text }) => `${id} ${text}`),

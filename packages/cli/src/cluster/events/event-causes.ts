@@ -3,6 +3,7 @@
  * establishes facts, such as "n3 is a candidate in term 8", which events on other nodes refer to.
  */
 import type { NodeEvent, NodeId } from "@quorate/wire";
+import { decodeEventName } from "@quorate/wire";
 
 /** How an event is connected to events on other nodes. Facts are opaque keys. */
 export interface CausalLinks {
@@ -112,7 +113,7 @@ function refusalLinks(node: NodeId, { term: ownTerm, details }: NodeEvent): Caus
 
 function replicationLinks(node: NodeId, { kind, term, details }: NodeEvent): CausalLinks | null {
   const { index, leaderId, to } = details;
-  switch (kind) {
+  switch (decodeEventName({ kind, details })) {
     case "membersChanged": {
       const facts = [`configuration ${term} ${index}`];
       return leaderId === node ? { establishes: facts } : { mayFollow: facts };
