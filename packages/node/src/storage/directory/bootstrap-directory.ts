@@ -137,10 +137,11 @@ function assertOptions(options: BootstrapOptions): void {
 export function refuseOccupied(directory: string, besides: readonly string[] = []): void {
   const names = fs.readdirSync(directory);
   if (names.includes(DATABASE_FILE)) throw alreadyBootstrapped(directory);
-  // A service's home, and so its cache, is often its data directory.
+  // A service's home, and so its cache, is often its data directory. A downloaded Node.js is in `quorate`.
   const isCache = (name: string): boolean =>
     name === ".cache" ||
     name === COMPILE_CACHE ||
+    (name === "quorate" && names.includes(COMPILE_CACHE)) ||
     fs.existsSync(join(directory, name, COMPILE_CACHE));
   const foreign = names.filter(
     (name) =>
