@@ -93,7 +93,8 @@ export class EndpointCheck {
       return null;
     }
     const groups = this.#clustersAt(eligible);
-    const candidates = groups.filter((group) => !isStray(group, groups.flat()));
+    const endpoints = this.#configured.map(({ endpoint }) => endpoint);
+    const candidates = groups.filter((group) => !isStray(group, groups.flat(), endpoints));
     const isMixed = candidates.length > 1;
     this.#wasMixed ||= groups.length > 1;
     // A disagreement waits too, because the nodes of a new cluster learn its origin one by one.
@@ -174,11 +175,27 @@ function hasLeader({ status }: StatusAt): boolean {
  * Whether these nodes have no leader, and only occupy members' addresses in a cluster that has one. The
  * endpoints are then right, and a host has started with the wrong volume.
  */
-function isStray(group: readonly StatusAt[], all: readonly StatusAt[]): boolean {
-  const working = all.filter(hasLeader);
-  return group.every(
-    (node) => !hasLeader(node) && working.some(({ status }) => occupiesMember(node, status)),
+function isStray(
+  group: readonly StatusAt[],
+  all: readonly StatusAt[],
+  endpoints: readonly string[],
+): boolean {
+  if (group.some(hasLeader)) return false;
+  // An endpoint that only they list suggests that their cluster is meant, and is mostly down.
+  const theirs = endpoints.filter((endpoint) =>
+    group.some(({ status }) => hasMemberAt(status, endpoint)),
   );
+  return all
+    .filter(hasLeader)
+    .some(
+      ({ status }) =>
+        group.every((node) => occupiesMember(node, status)) &&
+        theirs.every((endpoint) => hasMemberAt(status, endpoint)),
+    );
+}
+
+function hasMemberAt({ members }: NodeStatus, endpoint: string): boolean {
+  return members.some(({ address }) => address === endpoint);
 }
 
 /** Two networks may use the same addresses, so an advertised one counts only if the cluster is refused there. */

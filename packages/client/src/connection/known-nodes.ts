@@ -54,6 +54,7 @@ export class KnownNodes {
       hasSeenLeader: () => this.#leaderTerm !== 0,
       onAccepted: (endpoint, nodeId) => this.#nodeIds.set(endpoint, nodeId),
       onRejected: (endpoint) => this.forgetLeader(endpoint),
+      isChoosing: () => this.check.isPending,
       reset: () => this.#forgetMembers(),
     });
     const configured = options.endpoints.map((endpoint) => this.link(endpoint));

@@ -28,6 +28,8 @@ export interface ClusterView {
   /** The node that an earlier hello or a member has placed at `endpoint`. */
   expectedNodeId(endpoint: string): NodeId | undefined;
   hasSeenLeader(): boolean;
+  /** Whether the endpoints are still being compared, which will decide the lineage. */
+  isChoosing(): boolean;
   onAccepted(endpoint: string, nodeId: NodeId): void;
   onRejected(endpoint: string): void;
   /** Discards the members and the leader. */
@@ -228,6 +230,7 @@ export class LineageGuard {
    * can no longer have a quorum: the other one replies at the addresses of a majority of the voters.
    */
   #followIfReplaced(link: NodeLink, { members }: NodeStatus): void {
+    if (this.#view.isChoosing()) return;
     const { nodeHello, mismatch: found } = link;
     const voterLinks = this.#view.voterLinks();
     if (nodeHello === null || found === null || !voterLinks.includes(link)) return;
@@ -244,17 +247,10 @@ export class LineageGuard {
     });
     // Members reject a node that was restored alone, so if it has a leader, they all share its lineage.
     if (found.kind === "superseded" || 2 * taken.length > voterLinks.length) {
-      if (this.#mayRepinTo(link)) this.chooseAgain([link.endpoint]);
-      else this.#follow(next, found.refusal.message);
+      this.#follow(next, found.refusal.message);
     } else {
       for (const one of voterLinks) one.warm();
     }
-  }
-
-  /** Whether nothing depends on the lineage yet, because a node without a leader merely replied first. */
-  #mayRepinTo({ endpoint }: NodeLink): boolean {
-    if (!this.#mayDecide(endpoint) || this.#trusted.size > 0) return false;
-    return this.#lineage.revision === 0 && !this.#view.hasSeenLeader();
   }
 
   #follow(next: PinnedLineage, why: string): void {

@@ -118,3 +118,13 @@ for (const at of [0, 1, 2]) {
     }
   });
 }
+
+test("endpoints: a cluster's last node is no stray, although another cluster still lists its host", async (scene) => {
+  const other = await scene.cluster({ name: "other", hosts: ["other", "second", "n3"] });
+  other.servers[2]?.crash(true);
+  const main = await scene.cluster();
+  for (const server of main.servers.slice(0, 2)) server.crash(true);
+  await scene.runFor(2000);
+  const { client } = scene.program("app", { endpoints: [...main.endpoints, "other:7001"] });
+  await assert.rejects(scene.until(client.put("k", "v")), MIXED);
+});
