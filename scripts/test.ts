@@ -41,7 +41,7 @@ are proofs: see npm run prove.
 
 /** Test files at a time. On two cores, more would starve the daemons and fewer would leave one idle. */
 const LANES = 4;
-/** Without system tests, which mostly wait. */
+/** With few system tests, which mostly wait. Each further process must load and optimize all code again. */
 const LANES_OF_UNIT_TESTS = 3;
 const ROOT = join(import.meta.dirname, "..");
 /** Compiled code shared by the test processes. Each run clears it, to drop stale sources. */
@@ -182,7 +182,8 @@ async function main(): Promise<number> {
   const isApart = (file: string): boolean => name !== null || needsOwnProcess(file);
   const alone = values.long ? files.filter((file) => isSystemTest(file)) : [];
   const together = files.filter((file) => !alone.includes(file));
-  await run.run(together, together.some(isSystemTest) ? LANES : LANES_OF_UNIT_TESTS, isApart);
+  const oftenWaits = together.filter(isSystemTest).length >= LANES;
+  await run.run(together, oftenWaits ? LANES : LANES_OF_UNIT_TESTS, isApart);
   // Published figures need daemons that start as a user's would, with nothing else running.
   delete process.env["NODE_COMPILE_CACHE"];
   await run.run(alone, 1, () => true);
