@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { eventually } from "@quorate/testkit/eventually";
+import { eventually, until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
 import type { Application, NodeOptions, RunningNode } from "../../src/embedding/index.ts";
 import { startNode } from "../../src/embedding/index.ts";
@@ -79,7 +79,7 @@ export class EmbeddedMembers {
     return Object.assign(node, { counter, failed });
   }
 
-  /** Starts a, b and c, and waits until each has applied a first command. */
+  /** Starts a, b and c, and waits until each has applied a first command and knows the others. */
   async startThree(
     optionsOf: (id: string) => MemberOptions = () => ({}),
   ): Promise<[Member, Member, Member]> {
@@ -87,6 +87,10 @@ export class EmbeddedMembers {
     const nodes = await Promise.all([start("a"), start("b"), start("c")]);
     await send(nodes[0], 1);
     await assertCounts(nodes, 1);
+    // A commit needs no link between the followers, but only a handshake puts a peer on record.
+    await until("all members to be connected", () =>
+      nodes.every((node) => node.status().peers.every(({ connected }) => connected)),
+    );
     return nodes;
   }
 

@@ -110,7 +110,8 @@ test("startNode: a copy stops with the reason, and is not told to replace a livi
   await c.stop();
   cpSync(data, image, { recursive: true });
   const original = await members.start("c");
-  await send(original, 1);
+  // A peer records a start at its first Raft message. A client's write can bypass the node; this cannot.
+  await original.caughtUp();
   await original.stop();
   members.wipe("c");
   cpSync(image, data, { recursive: true });

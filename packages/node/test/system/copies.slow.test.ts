@@ -34,13 +34,18 @@ function clientOf(t: TestContext, ...nodes: readonly Daemon[]): QuorateClient {
 test("copies: a disk that is reverted within one boot is refused, even once no peer remembers", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const victim = cluster.otherThan(await cluster.leader());
+  const client = clientOf(t, ...cluster.ids.map((id) => cluster.node(id)));
+  const putOnAll = async (key: string): Promise<void> => {
+    await client.put(key, "1");
+    await eventually("the victim to acknowledge the write", async () => {
+      const { peers, lastLogIndex } = await cluster.status(await cluster.leader());
+      return peers.every(({ matchIndex }) => matchIndex === lastLogIndex) ? true : null;
+    });
+  };
+  // An image from before the victim has stored the term would be refused for its term instead.
+  await putOnAll("before");
   const revert = snapshotOf(victim);
-  await clientOf(t, ...cluster.ids.map((id) => cluster.node(id))).put("acknowledged", "1");
-  const leader = await cluster.leader();
-  await eventually("the victim to acknowledge the write", async () => {
-    const { peers, lastLogIndex } = await cluster.status(leader);
-    return peers.every(({ matchIndex }) => matchIndex === lastLogIndex) ? true : null;
-  });
+  await putOnAll("acknowledged");
   await revert();
   victim.launch();
   const diagnosis = /had acknowledged entry \d+, .*quorate member replace/u;
