@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { statfs } from "node:fs/promises";
+import { stat, statfs } from "node:fs/promises";
+import { join } from "node:path";
 
-import { RESERVE_FILE } from "./contracts/schema.ts";
+import { DATABASE_FILE, RESERVE_FILE, UNFINISHED_SUFFIX } from "./contracts/schema.ts";
 import type { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
 import type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 import { isOutOfSpace } from "./failures/storage-error.ts";
@@ -9,21 +10,29 @@ import { isOutOfSpace } from "./failures/storage-error.ts";
 /** Enough to restart, to log a delete, and to write a small snapshot. */
 export const RESERVE_BYTES: number = 16 * 1024 * 1024;
 const RESERVE_STEP_BYTES = 256 * 1024;
+/** For a log on another file system than the snapshots. Each start deletes files with this prefix. */
+const LOG_RESERVE_FILE = `${DATABASE_FILE}${UNFINISHED_SUFFIX}${RESERVE_FILE}`;
+/** The log's reserve must not itself make the disk short. */
+const LOG_RESERVE_FROM_BYTES = 3 * RESERVE_BYTES;
+const BTRFS_TYPE = 0x9123683e;
 
+/** The space on the file system of the snapshots. */
 export interface VolumeSpace {
   readonly totalBytes: number;
   readonly freeBytes: number;
   /** Taken by snapshots other than the current one: unfinished, or about to be freed. */
   readonly transientBytes: number;
+  /** Free space for the log. Present only if the log is on another file system. */
+  readonly logFreeBytes?: number;
 }
 
-/** The file system that a data directory is on. */
+/** The file systems that a data directory is on: `snapshots/` may be a link or a mount. */
 export interface Volume {
-  /** Yields null if the file system does not report its size. */
+  /** Yields null if no file system reports its size. */
   measure(done: (space: VolumeSpace | null) => void): void;
   /** Begins to free the log's unused pages, and a partial snapshot that nobody is sending. */
   reclaim(): void;
-  /** Begins to create or delete a file of {@link RESERVE_BYTES}, unless that is under way or done. */
+  /** Begins to create or delete a file of {@link RESERVE_BYTES} on each, unless that is under way or done. */
   setReserve(isHeld: boolean): void;
 }
 
@@ -51,13 +60,9 @@ export class DataVolume implements Volume {
   measure(done: (space: VolumeSpace | null) => void): void {
     const measure = async (): Promise<VolumeSpace | null> => {
       const before = this.#snapshots.transientBytes;
-      const stats = await statfs(this.#directory).catch(() => null);
-      if (stats === null || stats.blocks === 0) return null;
-      return {
-        totalBytes: stats.blocks * stats.bsize,
-        freeBytes: stats.bavail * stats.bsize,
-        transientBytes: Math.max(before, this.#snapshots.transientBytes),
-      };
+      const space = await this.#measureSpace();
+      const transientBytes = Math.max(before, this.#snapshots.transientBytes);
+      return space === null ? null : { ...space, transientBytes };
     };
     this.#disk.run("measuring the free space", measure, done);
   }
@@ -72,13 +77,35 @@ export class DataVolume implements Volume {
     this.#isHeld = isHeld;
     this.#isChanging = true;
     const path = this.#disk.path(RESERVE_FILE);
+    const logPath = join(this.#directory, LOG_RESERVE_FILE);
     const change = async (): Promise<void> => {
       await this.#disk.remove(path);
-      if (isHeld) await this.#fill(path);
+      await this.#disk.remove(logPath);
+      if (!isHeld) return;
+      await this.#fill(path);
+      const { logFreeBytes = 0 } = (await this.#measureSpace()) ?? {};
+      if (logFreeBytes > LOG_RESERVE_FROM_BYTES) await this.#fill(logPath);
     };
     this.#disk.run("reserving space", change, () => {
       this.#isChanging = false;
     });
+  }
+
+  /** The reserve may have been deleted, so the next {@link setReserve} must not rely on it. */
+  forgetReserve(): void {
+    this.#isHeld = null;
+  }
+
+  async #measureSpace(): Promise<Omit<VolumeSpace, "transientBytes"> | null> {
+    const [log, folder] = await Promise.all([
+      measureFileSystem(this.#directory),
+      measureFileSystem(this.#disk.folder),
+    ]);
+    if (log === null) return null;
+    // A missing folder will be created in the data directory.
+    const { id, ...space } = folder ?? log;
+    if (id !== log.id && log.freeBytes < Infinity) return { ...space, logFreeBytes: log.freeBytes };
+    return space.freeBytes < Infinity ? space : null;
   }
 
   async #fill(path: string): Promise<void> {
@@ -93,4 +120,17 @@ export class DataVolume implements Volume {
     }
     await this.#disk.release(handle);
   }
+}
+
+/** Yields infinite sizes if the file system reports none, and null if `path` cannot be examined. */
+async function measureFileSystem(
+  path: string,
+): Promise<{ id: string; totalBytes: number; freeBytes: number } | null> {
+  const found = await Promise.all([stat(path), statfs(path)]).catch(() => null);
+  if (found === null) return null;
+  const [{ dev }, { type, blocks, bavail, bsize }] = found;
+  // The subvolumes of one btrfs have their own device numbers, but share its space.
+  const id = type === BTRFS_TYPE ? `btrfs of ${blocks}` : String(dev);
+  if (blocks === 0) return { id, totalBytes: Infinity, freeBytes: Infinity };
+  return { id, totalBytes: blocks * bsize, freeBytes: bavail * bsize };
 }

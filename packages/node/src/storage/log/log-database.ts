@@ -10,7 +10,7 @@ import type { SnapshotSwitch } from "../../raft/index.ts";
 import { DirectoryGuard } from "../failures/directory-guard.ts";
 import { shortageOf } from "../failures/shortage.ts";
 import type { Shortage } from "../failures/shortage.ts";
-import { errorCode, fromSystemError } from "../failures/storage-error.ts";
+import { errorCode, fromSystemError, isOutOfSpace } from "../failures/storage-error.ts";
 import type {
   DirectoryContents,
   DirectoryIdentity,
@@ -31,7 +31,7 @@ import { UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 import type { WalFile } from "./wal-file.ts";
 import { framesIn, walFramesOf } from "./wal-frames.ts";
 import type { WalFramesQuery } from "./wal-frames.ts";
-import { findWriteError } from "./write-probe.ts";
+import { findWriteError, HIDDEN_CAUSES } from "./write-probe.ts";
 
 export const SYNCHRONOUS_NORMAL = 1;
 
@@ -63,6 +63,8 @@ export class LogDatabase {
   #bounds: LogBounds;
   #lastIndex: LogIndex;
   #shortage: Shortage | null = null;
+  /** A rolled-back transaction has left frames. No other may begin until they are erased. */
+  #hasStaleFrames = false;
 
   /** Use `openLogDatabase`, which locks, verifies and recovers the database first. */
   constructor(path: string, database: Database, wal: WalFile, contents: DirectoryContents) {
@@ -130,6 +132,7 @@ export class LogDatabase {
    * @throws StorageError after which nothing may be written, synced or acknowledged.
    */
   commit(writes: readonly StorageWrite[]): boolean {
+    if (!this.#finishRollback()) return false;
     const lastIndex = this.#lastIndex;
     const bounds = this.#bounds;
     try {
@@ -161,6 +164,7 @@ export class LogDatabase {
    * @throws StorageError as {@link LogDatabase.commit} does.
    */
   compact(mayShrink: boolean, isLate: () => boolean = () => false): boolean {
+    if (!this.#finishRollback()) return false;
     const doing = "compacting the log";
     let worked = false;
     try {
@@ -241,7 +245,7 @@ export class LogDatabase {
    * @throws StorageError with the system's error for any other cause.
    */
   #requireFull(doing: string, error: unknown, sizeBytes: number): void {
-    const hidesCause = errorCode(error) === "SQLITE_IOERR_WRITE";
+    const hidesCause = HIDDEN_CAUSES.includes(errorCode(error) ?? "");
     if (hidesCause) this.#guard.check();
     const probePath = `${this.#path}${UNFINISHED_SUFFIX}probe`;
     const cause = (hidesCause ? findWriteError(probePath, sizeBytes) : null) ?? error;
@@ -253,15 +257,27 @@ export class LogDatabase {
   /**
    * Rolls back a transaction that ran out of space, and erases its frames.
    *
-   * @throws StorageError if `error` has another cause, or the rollback fails.
+   * @throws StorageError if `error` has another cause, or the rollback fails for another.
    */
   #rollBackFull(doing: string, error: unknown): void {
     this.#requireFull(doing, error, this.#wal.sizeBytes());
+    this.#hasStaleFrames = true;
+    this.#finishRollback();
+  }
+
+  /** Returns false while the rollback itself lacks space, as it can on a copy-on-write file system. */
+  #finishRollback(): boolean {
+    if (!this.#hasStaleFrames) return true;
     try {
       // SQLite may have rolled back already.
       if (this.#database.inTransaction) this.#statements.rollback.run();
       this.#wal.eraseAfter(framesIn(this.#walFrames));
+      this.#hasStaleFrames = false;
+      return true;
     } catch (failure) {
+      // A failed sync is never retried.
+      const { syscall } = failure as NodeJS.ErrnoException;
+      if (isOutOfSpace(failure) && (syscall === "write" || syscall === "ftruncate")) return false;
       throw fromSystemError(this.#path, "rolling back a write that ran out of space", failure);
     }
   }

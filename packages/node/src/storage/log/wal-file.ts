@@ -153,7 +153,8 @@ export class WalFile {
   /**
    * Durably erases the frames that a rolled-back transaction wrote after the first `frames`.
    * Otherwise, if a crash later tore a shorter transaction, they would look like proof that it was
-   * durable and then lost. Needs no disk space.
+   * durable and then lost. A copy-on-write file system may have no space for this. The call can then
+   * be repeated.
    */
   eraseAfter(frames: number): void {
     const header = this.#read(0, HEADER_BYTES);
@@ -163,12 +164,18 @@ export class WalFile {
       this.#empty();
       return;
     }
-    const zeros = new Uint8Array(FRAME_HEADER_BYTES);
-    for (let frame = frames; ; frame += 1) {
-      const position = positionOf(frame, header);
-      const frameHeader = this.#read(position, FRAME_HEADER_BYTES);
+    let end = frames;
+    for (; ; end += 1) {
+      const frameHeader = this.#read(positionOf(end, header), FRAME_HEADER_BYTES);
       if (frameHeader === null || !belongsToLog(frameHeader, header)) break;
-      fs.writeSync(this.#descriptor, zeros, 0, zeros.length, position);
+    }
+    const zeros = new Uint8Array(FRAME_HEADER_BYTES);
+    // Backwards, so that a repeated call finds the frames that are left.
+    for (let frame = end - 1; frame >= frames; frame -= 1) {
+      const position = positionOf(frame, header);
+      for (let done = 0; done < zeros.length;) {
+        done += fs.writeSync(this.#descriptor, zeros, done, zeros.length - done, position + done);
+      }
     }
     this.sync();
   }

@@ -7,6 +7,9 @@ import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 /** Larger than any single SQLite write, so the probe runs out of space if a page did. */
 const PROBE_BYTES: number = 64 * 1024;
 
+/** SQLite's errors that may stand for a lack of space. With copy-on-write, even truncation needs some. */
+export const HIDDEN_CAUSES: readonly string[] = ["SQLITE_IOERR_WRITE", "SQLITE_IOERR_TRUNCATE"];
+
 /** Errors that describe the disk, as opposed to a problem with the probe itself. */
 const DISK_ERRORS: ReadonlySet<string> = new Set(["EDQUOT", "EFBIG", "ENOSPC", "EROFS"]);
 
@@ -41,6 +44,6 @@ export function findWriteError(path: string, offset: number): Error | null {
  * that frees space.
  */
 export function revealCause(directory: string, error: unknown): unknown {
-  if (!["SQLITE_CANTOPEN", "SQLITE_IOERR_WRITE"].includes(errorCode(error) ?? "")) return error;
+  if (!["SQLITE_CANTOPEN", ...HIDDEN_CAUSES].includes(errorCode(error) ?? "")) return error;
   return findWriteError(join(directory, `${DATABASE_FILE}${UNFINISHED_SUFFIX}probe`), 0) ?? error;
 }

@@ -175,9 +175,9 @@ export class SnapshotDisk {
     await this.#syncFolder(this.folder);
   }
 
+  /** On a copy-on-write file system, even this may have to wait for space. */
   async remove(path: string): Promise<void> {
-    await this.#guard.checkAsync();
-    await fs.rm(path, { force: true });
+    await this.#byPath(() => fs.rm(path, { force: true }));
   }
 
   async #settle<Result>(
