@@ -203,6 +203,15 @@ export class DriverSnapshots {
     return isBusy || this.#taker.startEarly();
   }
 
+  /** Tries to begin a snapshot in place of a lost file, unless another is about to replace that. */
+  retake(): void {
+    const { core, stateMachine } = this.#options;
+    const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#stored;
+    const isLoading = this.#awaited !== null || this.#restorer.progress !== null;
+    if (isLoading || stateMachine.isMidEntry === true || core.view().snapshotIndex > index) return;
+    this.#taker.startAgain({ index, term });
+  }
+
   /** Starts nothing new. A partly received snapshot is kept for the next start. */
   stop(): void {
     this.#taker.stop();

@@ -378,6 +378,14 @@ export class RaftDriver<Result> {
     return !this.#stopping && this.#snapshots.takeEarly();
   }
 
+  /** Tries to begin a snapshot in place of a lost file. Returns false once the driver is stopping. */
+  retakeSnapshot(): boolean {
+    if (this.#stopping) return false;
+    this.#wake();
+    this.#snapshots.retake();
+    return true;
+  }
+
   snapshotStatus(): SnapshotStatus {
     return this.#snapshots.status();
   }

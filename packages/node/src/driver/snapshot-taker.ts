@@ -187,6 +187,11 @@ export class SnapshotTaker {
     return true;
   }
 
+  /** Starts a snapshot if it fits, even if nothing was applied since the one that ends at `stored`. */
+  startAgain(stored: EntryId): void {
+    if (this.#taking === null) this.#start(this.#lastApplied ?? stored);
+  }
+
   /** The state is about to be replaced, so the snapshot in progress is obsolete. */
   restart(): void {
     this.stop();

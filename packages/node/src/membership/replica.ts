@@ -36,8 +36,13 @@ export interface NodeDirectory extends Storage {
   shortage(): Shortage | null;
   /** Absent if the free space cannot be measured. */
   readonly volume?: Volume;
-  /** Calls `onLost` once if a file is deleted or replaced. No write completes after that. */
+  /** Calls `onLost` once if a file is lost beyond repair. No write completes after that. */
   whenLost?(onLost: (loss: string) => void): void;
+  /**
+   * Calls `onChange` when only the snapshot file is lost, and with null once a snapshot at the same or
+   * a later index has durably replaced it. Writes complete meanwhile, but must not be acknowledged.
+   */
+  whenSnapshotLost?(onChange: (loss: string | null) => void): void;
 }
 
 /** What a node's owner gives to all its parts, real or simulated. */

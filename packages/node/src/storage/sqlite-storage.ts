@@ -8,8 +8,8 @@ import type { PersistBatch, RecoveredState } from "../raft/index.ts";
 import { BatchOrder } from "./log/batch-order.ts";
 import { coveredError, type DirectoryGuard } from "./failures/directory-guard.ts";
 import type { DirectoryLock } from "./directory/directory-lock.ts";
-import { FILE_CHECK_MS } from "./failures/lost-files.ts";
 import { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
+import { SnapshotMonitor } from "./snapshot/snapshot-monitor.ts";
 import { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 import type { FoundSnapshots } from "./snapshot/snapshot-store.ts";
 import type { Shortage } from "./failures/shortage.ts";
@@ -53,6 +53,7 @@ export class SqliteStorage implements Storage {
   readonly guard: DirectoryGuard;
   readonly volume: Volume;
   readonly #disk: SnapshotDisk;
+  readonly #monitor: SnapshotMonitor;
   readonly #peers: Map<NodeId, PeerIdentity>;
   readonly #addresses: Map<NodeId, string>;
   readonly #worker: Worker;
@@ -68,7 +69,8 @@ export class SqliteStorage implements Storage {
   #shortage: Shortage | null = null;
   #loss: string | null = null;
   #onLost: ((loss: string) => void) | null = null;
-  #fileTimer: NodeJS.Timeout | undefined;
+  #snapshotLoss: string | null = null;
+  #onSnapshotLoss: ((loss: string | null) => void) | null = null;
   #state: "open" | "closing" | "failed" = "open";
   #finishClosing: (() => void) | null = null;
 
@@ -98,10 +100,18 @@ export class SqliteStorage implements Storage {
       opened.guard,
     );
     this.snapshots = new FileSnapshotStore(this.#disk, opened.snapshots);
-    this.volume = new DataVolume(this.guard.directory, this.#disk, this.snapshots, () =>
+    const volume = new DataVolume(this.guard.directory, this.#disk, this.snapshots, () =>
       this.#requests.send({ kind: "shrink" }),
     );
-    this.#checkSnapshotLater();
+    this.volume = volume;
+    this.#monitor = new SnapshotMonitor(this.snapshots, this.guard, {
+      onChange: (loss) => {
+        volume.forgetReserve();
+        this.#snapshotLoss = loss;
+        this.#onSnapshotLoss?.(loss);
+      },
+      onUnrepairable: (loss) => this.#lose(loss),
+    });
     worker.on("message", (report: StorageReport | number) =>
       this.#onReport(typeof report === "number" ? { kind: "durable", ticket: report } : report),
     );
@@ -199,12 +209,22 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * Calls `onLost` once if a file is deleted, replaced or hidden while it is open. No write completes
-   * after that. Unlike after a failure, the process may keep running.
+   * Calls `onLost` once if an open file is deleted, replaced or hidden, and cannot be repaired. No
+   * write completes after that. Unlike after a failure, the process may keep running.
    */
   whenLost(onLost: (loss: string) => void): void {
     this.#onLost = onLost;
     if (this.#loss !== null) onLost(this.#loss);
+  }
+
+  /**
+   * Calls `onChange` when only the snapshot file is lost, and with null once a snapshot at the same or
+   * a later index has durably replaced it. Writes complete meanwhile, because the repair needs them,
+   * but they would not survive a restart: the caller must not acknowledge them.
+   */
+  whenSnapshotLost(onChange: (loss: string | null) => void): void {
+    this.#onSnapshotLoss = onChange;
+    if (this.#snapshotLoss !== null) onChange(this.#snapshotLoss);
   }
 
   /** Changes `sizeMaxBytes`, and immediately retries any writes that ran out of space. */
@@ -222,7 +242,7 @@ export class SqliteStorage implements Storage {
    */
   async close(): Promise<void> {
     assert(this.#state !== "closing", "the storage was closed twice");
-    clearTimeout(this.#fileTimer);
+    this.#monitor.stop();
     // Closing deletes the socket and the write-ahead log by path. SQLite first checks that its file has
     // not moved, but only by the inode number, which can be the same on another file system.
     if (this.guard.isCovered()) this.#fail(coveredError(this.guard.directory));
@@ -288,17 +308,6 @@ export class SqliteStorage implements Storage {
     }
   }
 
-  /** The storage thread checks the database's files. */
-  #checkSnapshotLater(): void {
-    const check = async (): Promise<void> => {
-      const loss = await this.snapshots.findLoss();
-      if (this.#state !== "open") return;
-      if (loss === null) this.#checkSnapshotLater();
-      else this.#lose(loss);
-    };
-    this.#fileTimer = setTimeout(() => void check(), FILE_CHECK_MS).unref();
-  }
-
   /** An operation may trip over a missing file before the next check does. */
   async #onSnapshotFailure(error: Error): Promise<void> {
     const loss = this.guard.findLoss() ?? (await this.snapshots.findLoss());
@@ -309,6 +318,7 @@ export class SqliteStorage implements Storage {
   #lose(loss: string): void {
     if (this.#loss !== null) return;
     this.#loss = loss;
+    this.#monitor.stop();
     this.#disk.stop();
     this.#onLost?.(loss);
   }
@@ -316,6 +326,7 @@ export class SqliteStorage implements Storage {
   #fail(error: Error): void {
     if (this.#state === "failed") return;
     this.#state = "failed";
+    this.#monitor.stop();
     this.#disk.stop();
     // Do not terminate the thread: SQLite would close the database and write to a failed disk.
     this.#worker.unref();

@@ -17,12 +17,11 @@ const CHANGES: readonly (readonly [command: string, loss: RegExp])[] = [
   ["cp raft.db-wal copy; mv copy raft.db-wal", /-wal was replaced/u],
   [": > raft.db", /raft\.db was overwritten/u],
   ['cp "$1/raft.db-wal" .', /-wal was overwritten/u],
-  ["touch raft.db*; ln raft.db link; rm -r lock snapshots", /snap was deleted/u],
-  [": > snapshots/1-1.snap", /snap was overwritten/u],
+  ["rm -r ./*", /was deleted/u],
 ];
 
 /** Runs `command` in an open directory with a snapshot and two entries. `$1` is an earlier copy. */
-async function lose(t: TestContext, command: string) {
+async function change(t: TestContext, command: string) {
   const directory = bootstrapped(t);
   const failures: Error[] = [];
   const storage = await open(directory, { onFailure: (error) => failures.push(error) });
@@ -34,6 +33,11 @@ async function lose(t: TestContext, command: string) {
   const hardState = { currentTerm: 1, votedFor: null, commitIndex: 1 };
   await persist(storage, { sequence: 1, hardState, entries: entriesOf(2, 1, 2), snapshot });
   execFileSync("sh", ["-c", command, "sh", earlier], { cwd: directory });
+  return { directory, storage, failures, point };
+}
+
+async function lose(t: TestContext, command: string) {
+  const { directory, storage, failures } = await change(t, command);
   const loss = await new Promise<string>((done) => storage.whenLost(done));
   assert.deepEqual(failures, [], "the process must stay up");
   return { directory, storage, loss };
@@ -69,5 +73,38 @@ test("lost files: a deleted unfinished snapshot is only discarded", async (t) =>
   await until("the discard", () => discards.length > 0);
   assert.deepEqual(discards, [false]);
   await new Promise<void>((done) => storage.snapshots.create(1, 1).finish(done));
+  await storage.close();
+});
+
+test("lost files: a lost snapshot file is repaired by a new one at the same index", async (t) => {
+  const file = "snapshots/1-1.snap";
+  // File times are coarse, and the file has only just been written.
+  const touch = `touch -t 200101010000 ${file}`;
+  const commands = [
+    "touch raft.db*; ln raft.db link; rm -r lock snapshots",
+    `: > ${file}`,
+    `echo other > copy; mv copy ${file}`,
+    `echo more >> ${file}; ${touch}`,
+    ...[20, 500].map((at) => `echo x | dd of=${file} bs=1 seek=${at} conv=notrunc 2>&1; ${touch}`),
+  ];
+  await Promise.all(
+    commands.map(async (command) => {
+      const { directory, storage, point } = await change(t, command);
+      const changes: (string | null)[] = [];
+      storage.whenLost((loss) => assert.fail(loss));
+      storage.whenSnapshotLost((loss) => changes.push(loss));
+      await until(`the loss after ${command}`, () => changes.length > 0);
+      await makeSnapshot(storage, point);
+      await until(`the repair after ${command}`, () => changes[1] === null);
+      const reopened = await open(crashImage(t, directory));
+      await Promise.all([storage.close(), reopened.close()]);
+      assert.equal(reopened.recovered.entries.length, 2);
+    }),
+  );
+});
+
+test("lost files: a snapshot file that was only touched is not lost", async (t) => {
+  const { storage } = await change(t, "touch -t 200101010000 snapshots/1-1.snap");
+  assert.equal(await storage.snapshots.findLoss(), null);
   await storage.close();
 });

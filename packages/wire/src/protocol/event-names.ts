@@ -11,6 +11,8 @@ const CARRIERS = {
   writesBlocked: "persistSlow",
   writesResumed: "persistSlow",
   filesLost: "persistSlow",
+  snapshotLost: "persistSlow",
+  snapshotRepaired: "persistSlow",
   stateDiverged: "snapshotDamaged",
   stateMatches: "snapshotDamaged",
   snapshotRejected: "snapshotDamaged",

@@ -244,7 +244,7 @@ const STATUS = t.map("status", {
   snapshotFailure: t.defaulted(t.nullable(t.text), null),
   /** If the node is excluded as a clone or a reverted disk: the reason and the repair. */
   exclusion: t.defaulted(t.nullable(t.text), null),
-  /** Which file was deleted or replaced under the node. Its storage is then `stalled` for good. */
+  /** Which file was deleted or replaced under the node. Its storage is then `stalled` until it is repaired. */
   storageLoss: t.defaulted(t.nullable(t.text), null),
   /** With the setting `slow`: how long each Raft message takes to reach this node. */
   messageDelayMs: t.optional(t.integer, 0),

@@ -1,10 +1,11 @@
 import type { NodeId, RaftMessage, StorageState } from "@quorate/wire";
-import { LOST_FILES_REMEDY, shrinkRemedy } from "@quorate/wire";
+import { shrinkRemedy } from "@quorate/wire";
 import type { DriverObserver } from "../../driver/driver-outcomes.ts";
 import type { AimedFaults } from "../../faults/aimed-faults.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { Replica } from "../../membership/replica.ts";
 import { DiskSpace } from "./disk-space.ts";
+import { LostFiles } from "./lost-files.ts";
 import { ShortFollowers } from "./short-followers.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Shortage } from "../../storage/index.ts";
@@ -21,7 +22,7 @@ export class Disk {
   readonly observers: readonly DriverObserver<KvResult>[];
   readonly #node: Parts;
   readonly #followers: ShortFollowers;
-  #loss: string | null = null;
+  readonly #lostFiles: LostFiles;
   #reportedShortage: string | null = null;
 
   constructor(node: Parts) {
@@ -31,27 +32,28 @@ export class Disk {
       onMeasured: () => this.#reportShortage(),
     });
     this.#followers = new ShortFollowers(node, this.space);
+    this.#lostFiles = new LostFiles(node, () => this.space.stop());
     this.observers = [this.space, this.#followers, { onStep: () => this.#reportShortage() }];
   }
 
   /** Call once the driver has started. */
   begin(): void {
     this.space.start();
-    this.#node.directory.whenLost?.((loss) => this.#withdraw(loss));
+    this.#lostFiles.begin();
   }
 
   /** Which file was deleted or replaced under this node, or null. */
   get loss(): string | null {
-    return this.#loss;
+    return this.#lostFiles.loss;
   }
 
   /** Whether a pending write may never complete. */
-  readonly isStuck = (): boolean => this.#loss !== null || this.#node.directory.state() === "full";
+  readonly isStuck = (): boolean => this.loss !== null || this.#node.directory.state() === "full";
 
   /** Whether the log accepts entries. It still does while the disk is only short. */
   logState(): StorageState {
     // Released programs know no other state.
-    if (this.#loss !== null) return "stalled";
+    if (this.loss !== null) return "stalled";
     if ((this.#node.faults?.disk.shortage ?? null) !== null) return "full";
     const state = this.#node.directory.state();
     return state === "ok" && this.#node.driver.live.isStalled ? "stalled" : state;
@@ -100,7 +102,7 @@ export class Disk {
 
   /** The message to send, or null to drop it. */
   outbound(to: NodeId, message: RaftMessage | null): RaftMessage | null {
-    return message === null || this.#loss !== null ? null : this.#followers.outbound(to, message);
+    return message === null || this.loss !== null ? null : this.#followers.outbound(to, message);
   }
 
   /** Emits one event when storage starts to wait for an exhausted resource, and one when it resumes. */
@@ -118,19 +120,5 @@ export class Disk {
           : `cannot write: ${shortage.what}. ${shortage.remedy}; the node then resumes by itself`,
       details: { shortage: what },
     });
-  }
-
-  /** The process stays up, because its memory may be the last copy of the data. */
-  #withdraw(loss: string): void {
-    this.#loss = loss;
-    this.space.stop();
-    this.#node.telemetry.source.decisions.withdrawal = "it has lost its files";
-    this.#node.telemetry.emit({
-      kind: "filesLost",
-      severity: "bad",
-      text: `lost its files, and no longer votes or stores entries: ${loss}; ${LOST_FILES_REMEDY}`,
-      details: { loss },
-    });
-    this.#node.driver.withdraw();
   }
 }

@@ -93,6 +93,7 @@ async function openCurrent(
   if (handle === null) {
     throw damaged(path, "the file is missing, but the log starts after this snapshot");
   }
+  const { mtimeMs } = await handle.stat();
   const header = await readHeader(handle);
   const isIntact =
     header !== null &&
@@ -103,7 +104,7 @@ async function openCurrent(
     await handle.close();
     throw damaged(path, "its header or content failed verification");
   }
-  return { ...header, handle, readers: 0, isReplaced: false };
+  return { ...header, handle, readers: 0, isReplaced: false, mtimeMs, loss: null };
 }
 
 /** Returns null if the file has nothing to resume. */

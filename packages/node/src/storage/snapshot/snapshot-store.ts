@@ -15,7 +15,14 @@ import { assert } from "../../raft/index.ts";
 import type { SnapshotPoint } from "../../raft/index.ts";
 import { findLossAsync } from "../failures/lost-files.ts";
 import type { SnapshotDisk } from "./snapshot-disk.ts";
-import { HEADER_BYTES, snapshotFileName, type SnapshotHeader } from "./snapshot-file.ts";
+import {
+  HEADER_BYTES,
+  readHeader,
+  SERVING_STEP_BYTES,
+  snapshotFileName,
+  verifyContent,
+  type SnapshotHeader,
+} from "./snapshot-file.ts";
 import {
   FileSnapshotReceiver,
   FileSnapshotWriter,
@@ -28,6 +35,10 @@ export interface StoredSnapshot extends SnapshotHeader {
   readonly handle: FileHandle;
   readers: number;
   isReplaced: boolean;
+  /** The file's modification time when it was last known to be intact. */
+  mtimeMs: number;
+  /** Why the next start would not find this file. Never cleared: only a new file is known to be durable. */
+  loss: string | null;
 }
 
 /** The files found in the folder at startup. */
@@ -123,8 +134,12 @@ export class FileSnapshotStore implements SnapshotStore {
     if (current === null) return null;
     const { lastIncludedIndex, lastIncludedTerm } = current.name;
     const path = this.#disk.path(snapshotFileName(lastIncludedIndex, lastIncludedTerm));
-    const loss = await findLossAsync(path, current.handle, HEADER_BYTES + current.totalBytes);
-    return current === this.#current ? loss : null;
+    const loss =
+      current.loss ??
+      (await findLossAsync(path, current.handle, HEADER_BYTES + current.totalBytes)) ??
+      ((await this.#isOverwritten(current)) ? `${path} was overwritten` : null);
+    current.loss ??= loss;
+    return current === this.#current ? current.loss : this.findLoss();
   }
 
   open(): SnapshotReader | null {
@@ -162,6 +177,22 @@ export class FileSnapshotStore implements SnapshotStore {
     return this.#disk.close();
   }
 
+  /** Reads the file only if its modification time has changed. `touch` alone is harmless. */
+  async #isOverwritten(stored: StoredSnapshot): Promise<boolean> {
+    const { handle } = stored;
+    try {
+      const { mtimeMs } = await handle.stat();
+      if (mtimeMs === stored.mtimeMs) return false;
+      const header = await readHeader(handle);
+      if (header === null || !isSame(header, stored)) return true;
+      if (!(await verifyContent(handle, stored, () => true, SERVING_STEP_BYTES))) return true;
+      stored.mtimeMs = mtimeMs;
+    } catch {
+      // The file may have been closed meanwhile. If not, the next check tries again.
+    }
+    return false;
+  }
+
   /** Unique for each file, so that a deletion or rename never affects another one. */
   #partPath(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): string {
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
@@ -178,16 +209,27 @@ export class FileSnapshotStore implements SnapshotStore {
   async #publish(header: SnapshotHeader, handle: FileHandle, path: string): Promise<void> {
     const { name, totalBytes } = header;
     const fileName = snapshotFileName(name.lastIncludedIndex, name.lastIncludedTerm);
-    const current = this.#current?.name;
-    if (current !== undefined && name.lastIncludedIndex <= current.lastIncludedIndex) {
+    const { mtimeMs } = await handle.stat();
+    const current = this.#current;
+    const currentIndex = current?.name.lastIncludedIndex ?? -1;
+    const isRepair =
+      current !== null && current.loss !== null && name.lastIncludedIndex === currentIndex;
+    if (name.lastIncludedIndex <= currentIndex && !isRepair) {
       // The current snapshot is at least as new, so nothing will switch to this one.
       await this.#disk.release(handle);
       await this.#disk.remove(path);
       return;
     }
     await this.#disk.publish(path, this.#disk.path(fileName));
+    const stored = { name, totalBytes, handle, readers: 0, isReplaced: false, mtimeMs, loss: null };
+    if (isRepair && current === this.#current) {
+      // The database already names this file, so no switch follows.
+      this.#current = stored;
+      current.isReplaced = true;
+      this.#closeUnused(current);
+      return;
+    }
     const before = this.#finished.get(fileName);
-    const stored = { name, totalBytes, handle, readers: 0, isReplaced: false };
     this.#finished.set(fileName, stored);
     if (before !== undefined) await this.#disk.release(before.handle);
   }
@@ -273,7 +315,7 @@ class FileSnapshotReader implements SnapshotReader {
   }
 }
 
-function isSame(part: PartFile, { name, totalBytes }: SnapshotHeader): boolean {
+function isSame(part: SnapshotHeader, { name, totalBytes }: SnapshotHeader): boolean {
   return (
     part.totalBytes === totalBytes &&
     part.name.snapshotId === name.snapshotId &&

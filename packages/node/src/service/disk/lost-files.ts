@@ -1,0 +1,87 @@
+import { LOST_FILES_REMEDY } from "@quorate/wire";
+import type { Replica } from "../../membership/replica.ts";
+import type { Timer } from "../../ports/clock.ts";
+
+/** A repair may have to wait for disk space, or lose its own file too. */
+const RETRY_MS = 1000;
+
+/**
+ * What a node does when its files are deleted or replaced. It writes a lost snapshot again from
+ * memory. After any other loss it withdraws for good.
+ */
+export class LostFiles {
+  readonly #node: Replica;
+  readonly #onWithdrawn: () => void;
+  #loss: string | null = null;
+  #isWithdrawn = false;
+  #timer: Timer | null = null;
+
+  constructor(node: Replica, onWithdrawn: () => void) {
+    this.#node = node;
+    this.#onWithdrawn = onWithdrawn;
+  }
+
+  /** Call once the driver has started. */
+  begin(): void {
+    const { directory } = this.#node;
+    directory.whenLost?.((loss) => this.#withdraw(loss));
+    directory.whenSnapshotLost?.((loss) => {
+      if (this.#isWithdrawn) return;
+      this.#timer?.cancel();
+      if (loss === null) this.#resume();
+      else this.#repair(loss);
+    });
+  }
+
+  /**
+   * Which file is lost, or null. While one is, the node could not restart, so it must neither
+   * exchange Raft messages nor accept writes.
+   */
+  get loss(): string | null {
+    return this.#loss;
+  }
+
+  #repair(loss: string): void {
+    this.#loss = `${loss} (the node writes a new snapshot if the disk has room, and then resumes)`;
+    this.#node.telemetry.emit({
+      kind: "snapshotLost",
+      severity: "warning",
+      text: `lost its snapshot file, and must not be stopped until it has written another: ${loss}`,
+      details: { loss },
+    });
+    this.#retakeAfter(0);
+  }
+
+  /** Through the clock, which catches the exceptions of an embedded application's snapshot. */
+  #retakeAfter(delayMs: number): void {
+    this.#timer = this.#node.clock.after(delayMs, () => {
+      if (this.#node.driver.retakeSnapshot()) this.#retakeAfter(RETRY_MS);
+    });
+  }
+
+  #resume(): void {
+    this.#loss = null;
+    this.#node.telemetry.emit({
+      kind: "snapshotRepaired",
+      severity: "good",
+      text: "replaced its lost snapshot file, and votes and stores entries again",
+      details: {},
+    });
+  }
+
+  /** The process stays up, because its memory may be the last copy of the data. */
+  #withdraw(loss: string): void {
+    this.#loss = loss;
+    this.#isWithdrawn = true;
+    this.#timer?.cancel();
+    this.#onWithdrawn();
+    this.#node.telemetry.source.decisions.withdrawal = "it has lost its files";
+    this.#node.telemetry.emit({
+      kind: "filesLost",
+      severity: "bad",
+      text: `lost its files, and no longer votes or stores entries: ${loss}; ${LOST_FILES_REMEDY}`,
+      details: { loss },
+    });
+    this.#node.driver.withdraw();
+  }
+}

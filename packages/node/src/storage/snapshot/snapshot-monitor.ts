@@ -1,0 +1,73 @@
+import { stat } from "node:fs/promises";
+import { join } from "node:path";
+
+import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../contracts/schema.ts";
+import type { DirectoryGuard } from "../failures/directory-guard.ts";
+import { FILE_CHECK_MS } from "../failures/lost-files.ts";
+import type { FileSnapshotStore } from "./snapshot-store.ts";
+
+/** While the file is lost the node is out of service, so the repair must be noticed soon. */
+const REPAIR_CHECK_MS = 50;
+
+interface MonitorOwner {
+  /** The snapshot file is lost, and a new one would repair that. Null: it is repaired. */
+  readonly onChange: (loss: string | null) => void;
+  readonly onUnrepairable: (loss: string) => void;
+}
+
+/** Checks that the next start would find the snapshot. The storage thread checks the database's files. */
+export class SnapshotMonitor {
+  readonly #store: FileSnapshotStore;
+  readonly #guard: DirectoryGuard;
+  readonly #owner: MonitorOwner;
+  /** The device of the snapshots' folder at the previous check, or null if it was missing. */
+  #device: Promise<number | null>;
+  #isLost = false;
+  /** Null once stopped. */
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(store: FileSnapshotStore, guard: DirectoryGuard, owner: MonitorOwner) {
+    this.#store = store;
+    this.#guard = guard;
+    this.#owner = owner;
+    this.#device = this.#findDevice(SNAPSHOTS_FOLDER);
+    this.#checkLater();
+  }
+
+  stop(): void {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+
+  #checkLater(): void {
+    const delayMs = this.#isLost ? REPAIR_CHECK_MS : FILE_CHECK_MS;
+    this.#timer = setTimeout(() => void this.#check(), delayMs).unref();
+  }
+
+  async #check(): Promise<void> {
+    const deviceBefore = await this.#device;
+    this.#device = this.#findDevice(SNAPSHOTS_FOLDER);
+    await this.#device;
+    const loss = await this.#store.findLoss();
+    const isUnrepairable = loss !== null && !(await this.#isRepairable(deviceBefore));
+    if (this.#timer === null) return;
+    if (isUnrepairable) return this.#owner.onUnrepairable(loss);
+    const wasLost = this.#isLost;
+    this.#isLost = loss !== null;
+    this.#checkLater();
+    if (this.#isLost !== wasLost) this.#owner.onChange(loss);
+  }
+
+  async #isRepairable(deviceBefore: number | null): Promise<boolean> {
+    // After a mount or an unmount, the new file would vanish when that is undone.
+    const device = await this.#findDevice(SNAPSHOTS_FOLDER);
+    if (device !== null && deviceBefore !== null && device !== deviceBefore) return false;
+    // A directory that was wiped must stay empty.
+    return (await this.#findDevice(DATABASE_FILE)) !== null && this.#guard.findLoss() === null;
+  }
+
+  async #findDevice(name: string): Promise<number | null> {
+    const stats = await stat(join(this.#guard.directory, name)).catch(() => null);
+    return stats?.dev ?? null;
+  }
+}
