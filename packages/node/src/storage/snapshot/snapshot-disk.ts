@@ -135,7 +135,15 @@ export class SnapshotDisk {
   }
 
   /** Creates an empty file, open for reading and writing. */
-  async create(path: string): Promise<FileHandle> {
+  create(path: string): Promise<FileHandle> {
+    return this.#createOnce(path).catch((error: unknown) => {
+      // The folder may have been deleted just after it was made or found.
+      if (errorCode(error) !== "ENOENT") throw error;
+      return this.#createOnce(path);
+    });
+  }
+
+  async #createOnce(path: string): Promise<FileHandle> {
     const made = await this.#byPath(() => fs.mkdir(this.folder, { recursive: true, mode: 0o700 }));
     if (!this.#hasFolder || made !== undefined) {
       await this.#syncFolder(dirname(this.folder));
