@@ -53,7 +53,7 @@ export class AimedFaults {
     this.#options = options;
     this.disk = new FaultyDisk(storage, clock, (error) => exits.failDisk(error));
     this.gates = new Gates((gate) => {
-      this.#emit(gate, "bad", `${describeFault(gate)}: now`);
+      this.#emit(gate, "crashInjected", "bad", `${describeFault(gate)}: now`);
       exits.crash();
     });
   }
@@ -71,7 +71,8 @@ export class AimedFaults {
     const refusal = this.#refuse(fault, ttlMs);
     if (refusal !== null) return refusal;
     this.#aimed.set(targetOf(fault), { fault, endMs: this.#options.clock.nowMs() + ttlMs });
-    this.#emit(fault, "warning", `${describeFault(fault)}, on purpose`);
+    const name = fault.kind === "disk" ? "diskFaultInjected" : "networkFaultInjected";
+    this.#emit(fault, name, "warning", `${describeFault(fault)}, on purpose`);
     this.#apply([fault]);
     return null;
   }
@@ -136,7 +137,8 @@ export class AimedFaults {
     const ended = targets.flatMap((target) => this.#aimed.get(target)?.fault ?? []);
     for (const fault of ended) {
       this.#aimed.delete(targetOf(fault));
-      this.#emit(fault, "good", `no longer ${describeFault(fault)}`);
+      const name = fault.kind === "disk" ? "diskFaultCleared" : "networkFaultCleared";
+      this.#emit(fault, name, "good", `no longer ${describeFault(fault)}`);
     }
     if (ended.length > 0) this.#apply(ended);
     else this.#arm();
@@ -188,11 +190,13 @@ export class AimedFaults {
     );
   }
 
-  /** Reuses event kinds of 0.1, whose clients reject any other kind. */
-  #emit(fault: AimedFault, severity: EventDraft["severity"], text: string): void {
-    const linkKind = severity === "good" ? "peerConnected" : "peerDisconnected";
-    const kind = fault.kind === "disk" ? "persistSlow" : linkKind;
-    // Include the details that these kinds have always had.
+  #emit(
+    fault: AimedFault,
+    kind: EventDraft["kind"],
+    severity: EventDraft["severity"],
+    text: string,
+  ): void {
+    // Released clients expect the details of the kinds that carry these events.
     const usual = fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
     this.#options.telemetry.emit({
       kind,

@@ -16,6 +16,11 @@ const CARRIERS = {
   stateDiverged: "snapshotDamaged",
   stateMatches: "snapshotDamaged",
   snapshotRejected: "snapshotDamaged",
+  diskFaultInjected: "persistSlow",
+  diskFaultCleared: "persistSlow",
+  networkFaultInjected: "peerDisconnected",
+  networkFaultCleared: "peerConnected",
+  crashInjected: "peerDisconnected",
 } as const satisfies Record<string, NodeEventKind>;
 
 export type EventName = NodeEventKind | keyof typeof CARRIERS;
