@@ -165,6 +165,6 @@ export {
   type Check,
   TEXT_MAX_UNITS,
 } from "./protocol/codec/checks.ts";
-export { LOST_FILES_REMEDY, shrinkRemedy } from "./protocol/disk-remedies.ts";
+export { LOST_FILES_REMEDY, NO_SNAPSHOT_ROOM, shrinkRemedy } from "./protocol/disk-remedies.ts";
 // The name of 0.3.
 export type { LineagePosition as HistoryPosition } from "./protocol/requests/backup.ts";

@@ -213,7 +213,10 @@ export function whyReadOnly(evidence: Evidence): Answer {
   const writers = statusesIn(report)
     .filter((node) => canWrite(node) && node.leaderId === nodeId)
     .map((node) => node.nodeId);
-  const isSo = !canWrite(leader) || safeLosses(votingGroups(report.members), writers) < 0;
+  const isSo =
+    report.health === "noQuorum" ||
+    !canWrite(leader) ||
+    safeLosses(votingGroups(report.members), writers) < 0;
   return {
     isSo,
     verdict: isSo

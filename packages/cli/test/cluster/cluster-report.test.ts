@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { MemberRole, NodeStatus, PeerStatus } from "@quorate/wire";
+import { NO_SNAPSHOT_ROOM } from "@quorate/wire";
 
 import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
 import {
@@ -271,7 +272,26 @@ test("report: a node without its data, and a full disk, are told with what repai
   assert.deepEqual(repairCommands(report.nodes), ["quorate member replace n3"]);
   assert.match(describeMissing(report.nodes) ?? "", /n3 is down \(data deleted\)/u);
   assert.equal(report.nodes[1]?.health, "disk full");
-  assert.equal(report.health, "degraded");
+  assert.equal(report.health, "noQuorum");
+});
+
+test("report: a compaction is advised only if it can be committed and there is history", () => {
+  const short = { storageState: "full", storageShortage: NO_SNAPSHOT_ROOM } as const;
+  const assess = (
+    own: Partial<NodeStatus>,
+    historyBytes: number,
+    lagging: string[] = [],
+  ): string => {
+    const leader = answered("n1", { role: "leader", revision: 9, historyBytes });
+    const report = reportCluster([leader, answered("n2", own), mute("n3", "down")], lagging);
+    return `${report.health}: ${report.reasons.at(-1)}`;
+  };
+  assert.match(assess(short, 100), /^degraded: .*quorate compact 9/u);
+  assert.match(assess(short, 0), /^degraded: Free disk space, or delete keys/u);
+  assert.equal(assess(short, 100, ["n2"]), "noQuorum: Free disk space");
+  assert.equal(assess({ storageState: "full" }, 100), "noQuorum: Free disk space");
+  assert.match(assess({ storageState: "stalled" }, 100), /^noQuorum/u);
+  assert.match(assess({}, 100, ["n2"]), /^noQuorum/u);
 });
 
 test("report: what a disk waits for is named, whether or not writes go on", () => {

@@ -275,7 +275,7 @@ test("transact: explains its size limits, and a missing await", async (scene) =>
   };
   await assert.rejects(attempt(putMany(129, "")), {
     code: "tooManyOperations",
-    message: /writes 129 keys, .* at most 128 .* raise --max-txn-ops/u,
+    message: /writes 129 keys, .* at most 128 .* raise the setting max-txn-ops/u,
   });
   await assert.rejects(attempt(putMany(2, Buffer.alloc(1_000_000))), {
     code: "tooLarge",

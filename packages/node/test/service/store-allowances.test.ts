@@ -71,7 +71,10 @@ test("a grant beyond the allowance is refused until a lease ends, but a retry is
   for (let id = 2; id <= 16_384; id++) assert.equal(leader.grant(id.toString(16)), null);
   const { code, reason = null, message = "" } = leader.grant("fffff") ?? assert.fail("granted");
   assert.equal(code, "overloaded");
-  assert.match(message, /^the store already has the maximum of 16384 leases.*--store-max-bytes/);
+  assert.match(
+    message,
+    /^the store already has the maximum of 16384 leases.*setting store-max-bytes/,
+  );
   assert.deepEqual(statusOf({ code, reason, message }, undefined), [
     Code.resourceExhausted,
     `quorate: ${message}`,

@@ -204,7 +204,7 @@ test("max-txn-ops: a refusal suggests raising the setting only if that would hel
     leader.send("long", "10.0.0.1:1", doing(...times(count, (at) => put(keyAt("l", at)))));
     return JSON.stringify(leader.replies.get("long"));
   };
-  assert.match(messageFor(200), /raise --max-txn-ops.*quorate up --max-txn-ops/u);
+  assert.match(messageFor(200), /raise the setting max-txn-ops.*quorate up --max-txn-ops/u);
   assert.match(messageFor(10_001, 10_000), /split it; no setting allows more than 10000"/u);
 });
 

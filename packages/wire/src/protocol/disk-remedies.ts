@@ -1,8 +1,12 @@
 /* Advice that a node gives in its refusals, and the commands in their reports. */
 
+/** The `storageShortage` of a node that still stores small entries. Commands compare it, so it cannot change. */
+export const NO_SNAPSHOT_ROOM = "the disk is full, with no room for the next snapshot";
+
 /** How to make the next snapshot smaller, for a store at `revision`. */
-export function shrinkRemedy(revision: number): string {
-  return `discard the history: quorate compact ${revision} (if the keys are too large, delete some, then compact at the new revision; a node that stays full needs more space)`;
+export function shrinkRemedy(revision: number, hasHistory = true): string {
+  if (!hasHistory) return "delete keys, then compact at the new revision";
+  return `discard the history with your client's compact, or with: quorate compact ${revision} (if the keys are too large, delete some, then compact at the new revision; a node that stays full needs more space)`;
 }
 
 /** For a node whose files were deleted or replaced while it ran. */

@@ -79,7 +79,7 @@ const ROWS = {
   leaseTtlTooLarge: { retry: "never", text: "a lease's TTL can be at most 9,000,000,000 seconds" },
   tooManyOperations: {
     retry: "never",
-    text: "the transaction has more operations than --max-txn-ops allows, or is nested too deeply",
+    text: "the transaction has more operations than the nodes' setting max-txn-ops allows, or is nested too deeply",
   },
   duplicateKey: { retry: "never", text: "a transaction cannot change the same key twice" },
   notUpgraded: {

@@ -1,5 +1,6 @@
 import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 
+import { hasCommitQuorum } from "./commit-quorum.ts";
 import { reasonsOf } from "./findings.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeHealth, NodeObservation } from "./node-health.ts";
@@ -108,20 +109,12 @@ export function workingIds({ nodes, lagging }: Pick<ClusterReport, "nodes" | "la
     .map(({ id }) => id);
 }
 
-function clusterHealth({
-  members,
-  nodes,
-  cuts,
-  leader,
-  reasons,
-}: Omit<ClusterReport, "health">): ClusterHealth {
+function clusterHealth(report: Omit<ClusterReport, "health">): ClusterHealth {
+  const { members, nodes, leader, reasons } = report;
   if (members.length === 0) {
     return nodes.some(({ health }) => health === "waiting") ? "waiting" : "unreachable";
   }
-  const answering = nodes
-    .filter(({ role, health }) => role !== null && health !== "lost files")
-    .map(({ id }) => id);
-  if (safeLosses(votingGroups(members), answering, cuts) < 0) return "noQuorum";
+  if (!hasCommitQuorum(report)) return "noQuorum";
   if (leader === null) return "noLeader";
   return reasons.length === 0 ? "healthy" : "degraded";
 }

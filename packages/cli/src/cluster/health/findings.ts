@@ -15,6 +15,7 @@ import {
   repairCommands,
 } from "./missing-nodes.ts";
 import type { ClusterReport, NodeReport } from "./report-types.ts";
+import { hasCommitQuorum, lacksOnlySnapshotRoom } from "./commit-quorum.ts";
 import { describeCuts, sidesOf } from "./link-cuts.ts";
 import { lateVolumeCauses, mountAdvice } from "./late-volumes.ts";
 import { withoutRemedy } from "./lost-quorum.ts";
@@ -209,7 +210,6 @@ function stuckDisks(facts: Facts): Finding[] {
   const stuck = statusesIn(facts).filter(
     ({ storageState, storageLoss = null }) => storageState !== "ok" && storageLoss === null,
   );
-  const revision = Math.max(...statusesIn(facts).map((status) => status.revision));
   const byTrouble = Map.groupBy(
     stuck,
     ({ storageShortage }) => storageShortage ?? "the disk is stalled",
@@ -220,8 +220,9 @@ function stuckDisks(facts: Facts): Finding[] {
       aimedFaults.some(({ kind }) => kind === "disk"),
     );
     const where = nodes.map(({ dataDirectory }) => dataDirectory).join(", ");
+    const reports = facts.nodes.filter(({ id }) => nodes.some(({ nodeId }) => nodeId === id));
     const step = isFull
-      ? `free disk space for ${where}, or ${shrinkRemedy(revision)}`
+      ? `free disk space for ${where}${orShrink(reports, facts)}`
       : `check the disk of ${where}`;
     const text = `${nodes.map(({ nodeId }) => nodeId).join(", ")} cannot write: ${trouble}. A vote or an entry counts only once it is stored`;
     const remedy = isAimed ? "quorate heal" : `${step}; the nodes resume automatically`;
@@ -400,12 +401,19 @@ function snapshotFailure(node: NodeReport): string[] {
   return [`${node.id} keeps its log, because ${failure}: see ${runbook}`];
 }
 
-function roomAdvice({ nodes, leader }: Facts): string[] {
-  const leading = leaderStatus({ leader });
-  const isFull = nodes.some((node) => node.health === "disk full" && !hasInjectedFaults(node));
-  return isFull && leading !== null
-    ? [`Free disk space, or ${shrinkRemedy(leading.revision)}`]
-    : [];
+function roomAdvice(facts: Facts): string[] {
+  const full = facts.nodes.filter(
+    (node) => node.health === "disk full" && !hasInjectedFaults(node),
+  );
+  return full.length === 0 ? [] : [`Free disk space${orShrink(full, facts)}`];
+}
+
+/** Deletes and compactions must be committed, and help only a node that needs a smaller snapshot. */
+function orShrink(full: readonly NodeReport[], facts: Facts): string {
+  const leader = leaderStatus(facts);
+  if (leader === null || !hasCommitQuorum(facts) || !full.some(lacksOnlySnapshotRoom)) return "";
+  const { revision, compactRevision = 0, historyBytes } = leader;
+  return `, or ${shrinkRemedy(revision, compactRevision < revision && historyBytes !== 0)}`;
 }
 
 /** The fraction of its quota at which the store counts as nearly full. */

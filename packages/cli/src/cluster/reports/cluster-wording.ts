@@ -27,7 +27,7 @@ export function describeMargin(report: ClusterReport): string {
   const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : count;
   // A leader among full disks still commits deletes.
   const isFull =
-    report.leader !== null && report.nodes.some(({ health }) => health === "disk full");
+    report.health === "degraded" && report.nodes.some(({ health }) => health === "disk full");
   if (lossesSafe < 0 && isFull) return `${votes}, ${needed} needed to add data`;
   if (lossesSafe < 0) return `${votes}, ${needed} needed: no quorum`;
   if (lossesSafe === 0) return `${votes}; tolerates no failure`;

@@ -41,10 +41,10 @@ export function refuseLength(
 function otherRemedy(length: number, setting: number, isEnabled: boolean): string {
   const highest = LIMITS.longTransactionOperations.value;
   if (length > highest) return `no setting allows more than ${highest}`;
-  const raise = `or raise --max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
+  const raise = `or raise the setting max-txn-ops, up to ${highest}, on every member (for a local cluster: quorate up --max-txn-ops)`;
   if (isEnabled) return raise;
   const wait =
-    "--max-txn-ops takes effect once every member is upgraded and has been up, and a held upgrade is finished (quorate finish-upgrade)";
+    "max-txn-ops takes effect once every member is upgraded and has been up, and a held upgrade is finished (quorate finish-upgrade)";
   return setting > LIMITS.transactionOperations.value ? wait : `${raise}. ${wait}`;
 }
 

@@ -41,7 +41,7 @@ export class StoreQuota {
     if (request.session !== null && this.#store.hasReplyTo(request.session)) return null;
     const message =
       `${tooManyLeases(leases)} for its quota: revoke leases, ` +
-      "or raise the nodes' memory limit or --store-max-bytes";
+      "or raise the nodes' memory limit or their setting store-max-bytes";
     return { code: "overloaded", reason: "tooManyLeases", message };
   }
 
@@ -58,7 +58,7 @@ export class StoreQuota {
     const message =
       `sessions hold the ${extraReplies} unacknowledged replies that the store's quota allows, so each ` +
       `may have only ${ASSURED_REPLIES} writes in flight: retry, close idle clients, ` +
-      "or raise the nodes' memory limit or --store-max-bytes";
+      "or raise the nodes' memory limit or their setting store-max-bytes";
     return { code: "overloaded", message };
   }
 
@@ -72,7 +72,7 @@ export class StoreQuota {
       ? `each key counts as ${keyMinBytes} bytes under the node's memory limit, so delete keys`
       : "delete keys";
     const message =
-      `the store has reached its limit of ${maxBytes} bytes (--store-max-bytes): ${remedy}; ` +
+      `the store has reached its limit of ${maxBytes} bytes (the nodes' setting store-max-bytes): ${remedy}; ` +
       "reads and deletes still work";
     return { code: "storageFull", reason: "storeQuota", message };
   }

@@ -42,6 +42,6 @@ export async function whileSending<Result>(
 export function overtaken(): EtcdError {
   return new EtcdError(
     Code.unavailable,
-    "quorate: the store changed too much during the read: retry, read less, or raise --store-max-bytes",
+    "quorate: the store changed too much during the read: retry, read less, or raise the nodes' setting store-max-bytes",
   );
 }
