@@ -86,8 +86,8 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "watch-outlives-its-permission",
     file: "packages/node/src/api/native/client-watches.ts",
-    find: "const refusal = watch.recheck();",
-    replace: "const refusal = null;",
+    find: "const refusal = watch.recheck() ?? stuck;",
+    replace: "const refusal = stuck;",
   },
 ];
 

@@ -21,9 +21,9 @@ export const RARE_MEETING_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/service/reads/read-requests.ts",
     find:
       "      const batch = this.#batch;\n      this.#batch = [];\n" +
-      "      driver.readIndex((outcome) => {\n",
+      "      progress.readIndex((outcome) => {\n",
     replace:
-      "      driver.readIndex((outcome) => {\n" +
+      "      progress.readIndex((outcome) => {\n" +
       "        const batch = this.#batch;\n        this.#batch = [];\n",
     test: TEST,
   },

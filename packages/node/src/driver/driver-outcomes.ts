@@ -48,6 +48,8 @@ export type ReadOutcome =
   | {
       readonly kind: "failed";
       readonly code: "noLeader" | "leadershipLost" | "stopping";
+      /** Present if the code alone would mislead. */
+      readonly message?: string;
       readonly leaderId: NodeId | null;
     };
 

@@ -90,7 +90,8 @@ export class Probes {
       this.#isReading = true;
       node.readIndex((outcome) => {
         this.#isReading = false;
-        for (const reader of this.#readers) reader(outcome.kind === "ready" ? null : outcome.code);
+        const failure = outcome.kind === "ready" ? null : (outcome.message ?? outcome.code);
+        for (const reader of this.#readers) reader(failure);
       });
     });
   }

@@ -53,6 +53,7 @@ import { LabRequests } from "../service/lab-requests.ts";
 import { LeadershipWaits } from "../service/leadership-waits.ts";
 import type { MemberParts } from "../service/member-parts.ts";
 import { NodeService } from "../service/node-service.ts";
+import { ProgressMonitor } from "../service/progress-monitor.ts";
 import { RecoveryDesk } from "../service/recovery-desk.ts";
 import { RequestRouter } from "../service/request-router.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
@@ -83,6 +84,7 @@ export class NodeAssembly implements MemberParts {
   readonly transport: TcpTransport;
   readonly telemetry: Telemetry;
   readonly freshness: ReadFreshness;
+  readonly progress: ProgressMonitor;
   readonly faults: AimedFaults | null;
   readonly disk: Disk;
   readonly roster: Roster;
@@ -142,6 +144,7 @@ export class NodeAssembly implements MemberParts {
     this.transport = this.#createTransport();
     this.telemetry = new Telemetry(this);
     this.freshness = new ReadFreshness(this);
+    this.progress = new ProgressMonitor(this);
     this.faults = this.#createFaults();
     this.disk = new Disk(this);
     this.roster = new Roster(this);
@@ -374,6 +377,7 @@ export class NodeAssembly implements MemberParts {
         this.lab,
         ...this.disk.observers,
         this.lag,
+        this.progress,
         this.joins,
         new AddressKeeper(this),
         this.#servingObserver(),

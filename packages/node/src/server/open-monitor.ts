@@ -66,7 +66,7 @@ export function monitoredNode(node: NodeAssembly): MonitoredNode {
   const { driver, store, transport } = node;
   return {
     status: () => node.status({ hashesApplication: false }),
-    readIndex: (done) => driver.readIndex(done),
+    readIndex: (done) => node.progress.readIndex(done),
     proposals: driver.proposals,
     access: () => store.access,
     roundTripsMs: () =>

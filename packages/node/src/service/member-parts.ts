@@ -9,6 +9,7 @@ import type { Replica } from "../membership/replica.ts";
 import type { Roster } from "../membership/roster.ts";
 import type { UpgradeHold } from "../membership/upgrade-hold.ts";
 import type { Disk } from "./disk/disk.ts";
+import type { ProgressMonitor } from "./progress-monitor.ts";
 import type { ClusterClock } from "./writes/cluster-clock.ts";
 import type { Proposer } from "./writes/proposer.ts";
 
@@ -20,6 +21,7 @@ export interface MemberParts extends Replica {
   readonly handshakes: Handshakes;
   readonly hold: UpgradeHold;
   readonly freshness: ReadFreshness;
+  readonly progress: ProgressMonitor;
   readonly disk: Disk;
   readonly clusterClock: ClusterClock;
   readonly proposer: Proposer;

@@ -15,6 +15,7 @@ import type { BackupRequests } from "./backup/backup-requests.ts";
 import { errorReply } from "./error-reply.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { MemberParts } from "./member-parts.ts";
+import type { ProgressMonitor } from "./progress-monitor.ts";
 import type { Refusal } from "./refusal.ts";
 import { ReplyRoom } from "./reply-room.ts";
 import type { Caller, RequestContext } from "./request-context.ts";
@@ -47,6 +48,8 @@ type Reply = (reply: ClientReply) => void;
 /** The node's API for front ends. Every request and stream is checked against the policy here. */
 export class NodeService {
   readonly access: AccessControl;
+  /** Front ends must end their watches while the member is stuck. */
+  readonly progress: ProgressMonitor;
   /** This node's setting. The leader's applies to every write, and etcd's API checks this one first. */
   readonly maxTxnOps: number;
   readonly #node: Parts;
@@ -57,6 +60,7 @@ export class NodeService {
   constructor(node: Parts) {
     this.#node = node;
     this.access = node.access;
+    this.progress = node.progress;
     this.#replyRoom = new ReplyRoom(node);
     this.#watches = new WatchRequests(node.watches, node.store);
     this.#status = shareStatus(() => node.status(), node.clock);

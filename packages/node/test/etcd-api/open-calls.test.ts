@@ -35,3 +35,26 @@ test("etcd API: a stream that needs a leader can be reopened during an election,
     clock.pass(1000);
   }
 });
+
+test("etcd API: a stuck member ends and refuses watches, but serves writes and keep-alives", () => {
+  const calls = new OpenCalls({
+    clock: new SimClock(),
+    electionTimeoutMs: 300,
+    hasLeader: () => true,
+  });
+  const ended: string[] = [];
+  const isAdmitted = (name: MethodName, requiresLeader = false): boolean => {
+    const end = ({ message }: Error): void => void ended.push(`${name} ${message}`);
+    return calls.add({ name, deadlineMs: null, requiresLeader, isOpenEnded: true, end }) === null;
+  };
+  assert.ok(isAdmitted("Watch") && isAdmitted("Watch", true) && isAdmitted("LeaseKeepAlive", true));
+  calls.setStuck(true);
+  assert.match(ended.join("\n"), /^Watch .*another endpoint\nWatch etcdserver: no leader$/u);
+  const names = ["Watch", "Lock", "LeaseKeepAlive", "Put"] as const;
+  assert.deepEqual(
+    names.filter((name) => isAdmitted(name)),
+    ["LeaseKeepAlive", "Put"],
+  );
+  calls.setStuck(false);
+  assert.ok(isAdmitted("Watch"));
+});

@@ -22,7 +22,7 @@ const MESSAGE_MIN_BYTES = 1024;
 const SHARERS_MAX = 63;
 
 export interface ClientWatchesOptions {
-  readonly service: Pick<NodeService, "watch">;
+  readonly service: Pick<NodeService, "watch" | "progress">;
   readonly context: RequestContext;
   readonly memory: ClientMemory;
   readonly replies: ReplyQueue;
@@ -56,7 +56,10 @@ export class ClientWatches implements WatchSink, ReplySource {
   open(request: WatchRequest): void {
     const { service, context, memory, replies, refuse } = this.#options;
     const { requestId } = request;
-    const watch = this.#refuseByConnection(requestId) ?? service.watch(request, context, this);
+    const watch =
+      this.#refuseByConnection(requestId) ??
+      service.progress.refusal() ??
+      service.watch(request, context, this);
     if ("code" in watch) {
       refuse(requestId, watch);
       return;
@@ -81,10 +84,14 @@ export class ClientWatches implements WatchSink, ReplySource {
     this.#dequeue(requestId);
   }
 
-  /** Ends the watches whose caller has lost the right to them. Events that are still due are not sent. */
+  /**
+   * Ends the watches whose caller has lost the right to them, and all if the member is stuck. Events that
+   * are still due are not sent.
+   */
   recheck(): void {
+    const stuck = this.#options.service.progress.refusal();
     for (const [requestId, watch] of this.#watches) {
-      const refusal = watch.recheck();
+      const refusal = watch.recheck() ?? stuck;
       if (refusal === null) continue;
       this.cancel(requestId);
       this.#options.refuse(requestId, refusal);

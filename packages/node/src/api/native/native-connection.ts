@@ -160,6 +160,7 @@ export class NativeConnection implements ConnectionHandlers {
       fail: (requestId, error) => this.#fail(requestId, error, "notApplied"),
     });
     service.access.addListener(this.#recheck);
+    service.progress.addListener(this.#recheck);
   }
 
   #createIntake(): RequestIntake {
@@ -272,6 +273,7 @@ export class NativeConnection implements ConnectionHandlers {
     this.#gate.close();
     this.#timer?.close();
     this.#options.service.access.removeListener(this.#recheck);
+    this.#options.service.progress.removeListener(this.#recheck);
   }
 
   /** A large request was given its memory before it was read. */

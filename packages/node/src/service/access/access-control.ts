@@ -100,7 +100,7 @@ export class AccessControl {
    * the call, or with false if it cannot confirm that in time.
    */
   catchUp(done: (isCaughtUp: boolean) => void): void {
-    const { driver, clock } = this.#node;
+    const { progress, clock } = this.#node;
     if (this.#batch.push(done) > 1) return;
     clock.soon(() => {
       const batch = this.#batch;
@@ -112,7 +112,7 @@ export class AccessControl {
       const waitMs = pacedMs(CATCH_UP_MAX_MS, this.#node.config.slow);
       const timeout = clock.after(waitMs, () => finish(false));
       // Deferred, because the driver may be in the middle of applying entries.
-      driver.readIndex(({ kind }) => clock.soon(() => finish(kind === "ready")));
+      progress.readIndex(({ kind }) => clock.soon(() => finish(kind === "ready")));
     });
   }
 

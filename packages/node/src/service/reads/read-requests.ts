@@ -94,13 +94,13 @@ export class ReadRequests {
    * A later read never joins an earlier round.
    */
   #confirm(done: (outcome: ReadOutcome) => void): void {
-    const { driver, clock } = this.#node;
+    const { progress, clock } = this.#node;
     this.#batch.push(done);
     if (this.#batch.length > 1) return;
     clock.soon(() => {
       const batch = this.#batch;
       this.#batch = [];
-      driver.readIndex((outcome) => {
+      progress.readIndex((outcome) => {
         for (const waiter of batch) waiter(outcome);
       });
     });
@@ -118,11 +118,13 @@ export class ReadRequests {
       return;
     }
     const waitMs = pacedMs(REVISION_TIMEOUT_MS, this.#node.config.slow);
-    this.#waits.add(minRevision, waitMs, (isReached) => {
+    const finish = (isReached: boolean): void => {
       const message = `this node is at revision ${store.revision}, and has not reached ${minRevision} yet; retry, or use another node`;
       if (isReached) read();
       else done({ code: "behind", message });
-    });
+    };
+    if (this.#node.progress.isStuck) finish(false);
+    else this.#waits.add(minRevision, waitMs, finish);
   }
 
   #readHistory(request: HistoryRequest | RevisionAtRequest): ClientReply | Refusal {

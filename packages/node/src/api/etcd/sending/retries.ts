@@ -3,6 +3,7 @@ import { CLIENT_REQUESTS, pacedMs } from "@quorate/wire";
 import type { EtcdError } from "@quorate/wire/etcd";
 import type { Caller } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
+import { traitsOf } from "../../../service/request-traits.ts";
 import { kindOf, RefusedError, timedOut } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { Call } from "../rpc.ts";
@@ -69,6 +70,9 @@ export class Retries {
   #allowsRetry({ code, reason }: ErrorReply): boolean {
     const request = this.#request;
     if (request.type === "Status" || this.#parts.service.isStopping) return false;
+    // A stuck member can still forward to the leader, but its own store will not catch up soon.
+    const isLocal = !traitsOf(request.type).usesLeadersStore;
+    if (isLocal && this.#parts.service.progress.isStuck) return false;
     // Only its session knows whether the write was applied. In a new one it could be applied twice.
     if (code === "sessionExpired") return !this.#isInDoubt;
     if (this.#isInDoubt && !("session" in request)) return false;

@@ -113,7 +113,10 @@ export class EtcdPort {
     const { clock, log, driver } = parts;
     const { electionTimeoutMs, meter } = this.#options;
     const hasLeader = (): boolean => driver.view().leaderId !== null;
+    const { progress } = parts.service;
     const calls = new OpenCalls({ clock, electionTimeoutMs, hasLeader });
+    calls.setStuck(progress.isStuck);
+    progress.addListener(() => calls.setStuck(progress.isStuck));
     const backend = new Backend(parts);
     const { callers } = backend;
     const context = { open: calls, gate: new CallGate(parts, callers), clock, log, meter };

@@ -209,6 +209,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   end(error?: EtcdError): void {
     if (this.isEnded) return;
+    // Behind a load balancer, only a new connection can reach another member.
+    if (error?.code === Code.unavailable && this.#context.open.isStuck) this.connection.retire();
     this.#wire.finish(error);
     this.#ended(error);
   }

@@ -15,6 +15,9 @@ const LEADERLESS_TIMEOUTS = 6;
  */
 const REOPENED: ReadonlySet<MethodName> = new Set(["Watch", "LeaseKeepAlive"]);
 
+/** These wait for changes of this member's own store. */
+const WATCHING: ReadonlySet<MethodName> = new Set(["Watch", "Observe", "Lock", "Campaign"]);
+
 export interface OpenCall {
   readonly name: MethodName;
   readonly deadlineMs: number | null;
@@ -32,6 +35,11 @@ export interface OpenCallsOptions {
 
 const NO_LEADER = etcdError(Code.unavailable, "no leader");
 export const STOPPED: EtcdError = etcdError(Code.unavailable, "server stopped");
+/** Clients report `no leader` to their caller, but resume a watch by themselves after any other text. */
+const STUCK = new EtcdError(
+  Code.unavailable,
+  "quorate: this member is not keeping up with the cluster; use another endpoint",
+);
 const DEADLINE_EXCEEDED = new EtcdError(Code.deadlineExceeded, "context deadline exceeded");
 
 /** The calls in progress. It ends those that have timed out, lack a leader, or outlast the node. */
@@ -41,6 +49,7 @@ export class OpenCalls {
   #timer: Timer | null = null;
   #leaderlessSinceMs: number | null = null;
   #isCutOff = false;
+  #isStuck = false;
   #onEmpty: (() => void) | null = null;
   #isDraining = false;
 
@@ -48,9 +57,24 @@ export class OpenCalls {
     this.#options = options;
   }
 
+  get isStuck(): boolean {
+    return this.#isStuck;
+  }
+
+  /** A stuck member ends and refuses the calls that would wait for its store. */
+  setStuck(isStuck: boolean): void {
+    this.#isStuck = isStuck;
+    for (const call of this.#calls) {
+      const refusal = this.#stuckRefusal(call);
+      if (refusal !== null) call.end(refusal);
+    }
+  }
+
   /** Returns why the call is refused, or null. */
   add(call: OpenCall): EtcdError | null {
     if (this.#isDraining) return STOPPED;
+    const refusal = this.#stuckRefusal(call);
+    if (refusal !== null) return refusal;
     if (call.requiresLeader && !this.#options.hasLeader()) {
       if (this.#isCutOff || !REOPENED.has(call.name)) return NO_LEADER;
     }
@@ -80,6 +104,11 @@ export class OpenCalls {
     this.#isDraining = true;
     this.#timer?.cancel();
     for (const call of this.#calls) call.end(STOPPED);
+  }
+
+  #stuckRefusal({ name, requiresLeader }: OpenCall): EtcdError | null {
+    if (!this.#isStuck || !WATCHING.has(name)) return null;
+    return requiresLeader ? NO_LEADER : STUCK;
   }
 
   #sweepLater(): void {

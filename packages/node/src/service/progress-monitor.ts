@@ -1,0 +1,149 @@
+import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
+import { pacedMs } from "@quorate/wire";
+import type { DriverObserver, ReadOutcome } from "../driver/driver-outcomes.ts";
+import type { Handshakes } from "../membership/handshakes.ts";
+import type { Participation } from "../membership/participation.ts";
+import type { Replica } from "../membership/replica.ts";
+import type { RaftView } from "../raft/index.ts";
+import { BULK_CAPABILITY } from "../transport/inbound.ts";
+import type { Disk } from "./disk/disk.ts";
+
+/** A member that is behind may apply nothing for this long, or five election timeouts if longer. */
+const LIMIT_MIN_MS = 3000;
+const LIMIT_ELECTIONS = 5;
+
+interface Parts extends Replica {
+  readonly disk: Disk;
+  readonly handshakes: Handshakes;
+  readonly participation: Participation;
+}
+
+type FailedRead = Extract<ReadOutcome, { kind: "failed" }>;
+
+/**
+ * Decides whether this member is stuck: it knows that it is behind the cluster, and has applied nothing
+ * for some seconds, whatever the cause. Its reads would hang and its watches would be silent, so the
+ * front ends send their clients elsewhere until it applies an entry again.
+ *
+ * A member that only lacks a leader is not stuck, because there may be no better one.
+ */
+export class ProgressMonitor implements DriverObserver {
+  readonly #node: Parts;
+  readonly #limitMs: number;
+  readonly #listeners = new Set<() => void>();
+  readonly #reads = new Set<(outcome: ReadOutcome) => void>();
+  #leaderCommit: LogIndex = 0;
+  #waitedMs = 0;
+  /** Null if the member was not behind at the last step. */
+  #lastStepMs: number | null = null;
+  #fragmentAtMs = 0;
+
+  constructor(node: Parts) {
+    this.#node = node;
+    this.#limitMs = Math.max(
+      pacedMs(LIMIT_MIN_MS, node.config.slow),
+      LIMIT_ELECTIONS * node.identity.electionTimeoutMs,
+    );
+  }
+
+  get isStuck(): boolean {
+    return this.#waitedMs >= this.#limitMs;
+  }
+
+  /** Null unless the member is stuck. At this code, every released client looks for another node. */
+  refusal(): FailedRead | null {
+    if (!this.isStuck) return null;
+    const { identity, driver } = this.#node;
+    const message = `${identity.nodeId} is not keeping up with the cluster; use another node`;
+    return { kind: "failed", code: "noLeader", leaderId: driver.view().leaderId, message };
+  }
+
+  /** Calls `listener` soon after {@link isStuck} has changed. */
+  addListener(listener: () => void): void {
+    this.#listeners.add(listener);
+  }
+
+  removeListener(listener: () => void): void {
+    this.#listeners.delete(listener);
+  }
+
+  /** Like the driver's `readIndex`, but fails if the member is stuck, or becomes so. */
+  readIndex(done: (outcome: ReadOutcome) => void): void {
+    const refusal = this.refusal();
+    if (refusal !== null) return done(refusal);
+    const finish = (outcome: ReadOutcome): void => {
+      if (this.#reads.delete(finish)) done(outcome);
+    };
+    this.#reads.add(finish);
+    this.#node.driver.readIndex(finish);
+  }
+
+  onMessageReceived(_from: NodeId, message: RaftMessage): void {
+    if (message.type === "AppendEntries" && message.term >= this.#node.driver.live.currentTerm) {
+      this.#leaderCommit = message.leaderCommit;
+    }
+  }
+
+  onApplied(): void {
+    this.#reset();
+  }
+
+  onAppliedPart(): void {
+    this.#reset();
+  }
+
+  onSnapshotInstalled(): void {
+    this.#reset();
+  }
+
+  onStep(_before: RaftView, view: RaftView): void {
+    if (!this.#isBehind(view)) return this.#reset();
+    if (this.isStuck) return;
+    if (this.#isEntryArriving(view)) return this.#reset();
+    const { clock, identity, log } = this.#node;
+    const nowMs = clock.nowMs();
+    // After a pause of the process, the entries may be waiting in a socket.
+    this.#waitedMs += Math.min(nowMs - (this.#lastStepMs ?? nowMs), 2 * identity.electionTimeoutMs);
+    this.#lastStepMs = nowMs;
+    if (this.#waitedMs < this.#limitMs) return;
+    log.warn("is not keeping up with the cluster, and refuses linearizable reads and watches");
+    clock.soon(() => this.#notify());
+  }
+
+  #isBehind({ role, leaderId }: RaftView): boolean {
+    const { driver, disk, handshakes, participation } = this.#node;
+    if (role === "leader") return false;
+    if (driver.lastApplied < this.#leaderCommit) return true;
+    // These members will never hear of another commit.
+    const hasLeft = disk.loss !== null || handshakes.isRetired || participation.exclusion !== null;
+    return hasLeft && leaderId === null;
+  }
+
+  /** On a slow link, one large entry can take longer than the limit. Its fragments count as progress. */
+  #isEntryArriving({ leaderId, lastLogIndex }: RaftView): boolean {
+    const { driver, transport } = this.#node;
+    if (leaderId === null || driver.lastApplied < lastLogIndex) return false;
+    const link = transport
+      .inboundOf(leaderId)
+      .find(({ remoteHello }) => !remoteHello.capabilities.includes(BULK_CAPABILITY));
+    const atMs = link?.bulkProgress.atMs ?? 0;
+    if (atMs <= this.#fragmentAtMs) return false;
+    this.#fragmentAtMs = atMs;
+    return true;
+  }
+
+  #reset(): void {
+    if (this.isStuck) {
+      this.#node.log.info("serves linearizable reads and watches again");
+      this.#node.clock.soon(() => this.#notify());
+    }
+    this.#waitedMs = 0;
+    this.#lastStepMs = null;
+  }
+
+  #notify(): void {
+    const refusal = this.refusal();
+    if (refusal !== null) for (const finish of this.#reads) finish(refusal);
+    for (const listener of this.#listeners) listener();
+  }
+}
