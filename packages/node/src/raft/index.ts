@@ -32,3 +32,4 @@ export { isAsUpToDate } from "./raft-log.ts";
 export { addWaiting } from "./outbox.ts";
 export type { CoreImage } from "./core-image.ts";
 export type { ExpiryResult } from "./election.ts";
+export { TRAILING_MAX_BYTES } from "./install-snapshot.ts";

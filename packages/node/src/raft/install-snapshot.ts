@@ -11,7 +11,7 @@ import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
  * A follower that is further behind than this is sent a snapshot instead of the log, because
  * entries that are kept take memory at every member.
  */
-const TRAILING_MAX_BYTES: number = 16 * 1024 * 1024;
+export const TRAILING_MAX_BYTES: number = 16 * 1024 * 1024;
 
 /**
  * Receiver side of InstallSnapshot (Raft Figure 13). Chunks are passed to the driver, which stores

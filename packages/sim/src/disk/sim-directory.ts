@@ -79,6 +79,6 @@ export class SimDirectory implements NodeDirectory {
   }
 
   shortage(): Shortage | null {
-    return this.#options.isFull() ? shortageOf("ENOSPC") : null;
+    return this.state() === "full" ? shortageOf("ENOSPC") : null;
   }
 }

@@ -146,6 +146,12 @@ export class SimSnapshotFiles {
     return file !== null && isContentOf(file.name, bytesOf(file));
   }
 
+  /** The size of the files at `index` and later. A real store deletes those before its current one. */
+  bytesFrom(index: LogIndex): number {
+    const files = [...this.#files].filter(({ name }) => name.lastIncludedIndex >= index);
+    return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  }
+
   get count(): number {
     return this.#files.size;
   }

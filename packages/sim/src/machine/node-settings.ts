@@ -19,6 +19,7 @@ import type { CreateClient } from "../clients/create-client.ts";
 import type { SimProcess } from "./sim-process.ts";
 import type { SimSnapshotStoreOptions } from "../disk/sim-snapshot-store.ts";
 import type { CrashableStorage, DiskSpeed, SimStorageContext } from "../disk/sim-storage.ts";
+import type { SimDevice } from "../disk/sim-device.ts";
 import type { SqliteDirectory } from "../disk/sqlite-directory.ts";
 import type { LeaseTimes } from "../checkers/lease-times.ts";
 import type { SimNetwork } from "../network/sim-network.ts";
@@ -120,6 +121,8 @@ export interface NodeSettings extends NodeTuning {
   /** If present, the node runs with `auto-join`, and may start on a blank volume. */
   readonly autoJoin?: VolumeObserver;
   readonly autoReplaceMs?: number;
+  /** Default: the disk is unlimited, and the node cannot measure it. */
+  readonly device?: SimDevice;
   readonly holdUpgrades?: boolean;
   /** Default: the cluster has no certificates. */
   readonly issuer?: Issuer;

@@ -132,6 +132,7 @@ export class SimLife {
       ...this.#boot,
       config: { ...raft, nodeId: id },
       machine,
+      data: this.data,
       directory: {
         storage,
         snapshots: this.#createSnapshots(random.fork("snapshots")),

@@ -26,6 +26,8 @@ import { assert } from "@quorate/node/internal/raft/index";
 import { budgetWithin } from "@quorate/node/internal/config/memory-quota";
 import type { WaitingOptions } from "@quorate/node/internal/founding/founding-assembly";
 import type { NodeAssemblyOptions } from "@quorate/node/internal/server/assembly-options";
+import { DeviceDirectory } from "../disk/sim-device.ts";
+import type { MemberData } from "../disk/sim-volume.ts";
 import { SimDirectory } from "../disk/sim-directory.ts";
 import type { SimDirectoryOptions } from "../disk/sim-directory.ts";
 import { incarnationOf } from "../disk/sim-identity.ts";
@@ -44,6 +46,7 @@ export const SIM_CLUSTER_ID = "simulated";
 export interface NodeIngredients extends Boot {
   readonly config: RaftConfig;
   readonly machine: KvStateMachine;
+  readonly data: MemberData;
   readonly directory: Omit<SimDirectoryOptions, "addresses">;
   readonly observers: readonly DriverObserver<KvResult>[];
   readonly createCore: CreateCore;
@@ -216,7 +219,7 @@ export function streamFabric(ingredients: NodeIngredients, joining?: JoiningPart
   const budget = new MemoryBudget({ totalBytes, clock });
   const assembly = new NodeAssembly({
     identity: { ...identity, nodeId, incarnation, pid: bootNumber },
-    directory: new SimDirectory({ ...directory, addresses }),
+    directory: openDirectory(ingredients, addresses),
     store: ingredients.machine,
     raft: config,
     config: withDefaults({
@@ -259,6 +262,15 @@ export function streamFabric(ingredients: NodeIngredients, joining?: JoiningPart
     // Its connections detect this themselves.
     peerDown: () => undefined,
   };
+}
+
+function openDirectory(
+  { directory, settings: { device }, data, process }: NodeIngredients,
+  addresses: ReadonlyMap<NodeId, string>,
+): SimDirectory {
+  const options = { ...directory, addresses };
+  if (device === undefined) return new SimDirectory(options);
+  return new DeviceDirectory(options, { device, data, process });
 }
 
 /** A node's address. */

@@ -43,6 +43,7 @@ import {
   expectedPreVote,
   expectedVote,
 } from "./vote-rules.ts";
+import { TRAILING_MAX_BYTES } from "../../../raft/index.ts";
 
 const OTHER: StepInput = { kind: "other" };
 const TICK: StepInput = { kind: "tick" };
@@ -163,9 +164,11 @@ export class StepMonitor {
         this.#begin(PERSISTED);
         persisted(sequence);
       },
-      snapshotTaken: (index) => {
-        this.#begin({ kind: "snapshotTaken", index });
-        return snapshotTaken(index);
+      snapshotTaken: (index, keepsTrailing) => {
+        // The rule counts entries, so it is for logs that no limit in bytes cuts short.
+        const isSmall = core.bytesAfter(core.view().firstLogIndex) < TRAILING_MAX_BYTES / 2;
+        this.#begin(keepsTrailing !== false && isSmall ? { kind: "snapshotTaken", index } : OTHER);
+        return snapshotTaken(index, keepsTrailing);
       },
       snapshotChunkStored: (chunk, nextOffset) => {
         const begun = this.#begin(OTHER);

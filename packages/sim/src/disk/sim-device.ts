@@ -1,0 +1,112 @@
+import type { NodeDirectory } from "@quorate/node/internal/membership/replica";
+import type {
+  OnDiscarded,
+  SnapshotStore,
+  SnapshotWriter,
+} from "@quorate/node/internal/ports/snapshot-store";
+import type { PersistBatch } from "@quorate/node/internal/raft/index";
+import { RESERVE_BYTES, type Volume } from "@quorate/node/internal/storage/index";
+import type { SimProcess } from "../machine/sim-process.ts";
+import { SimDirectory, type SimDirectoryOptions } from "./sim-directory.ts";
+import { FULL_RETRY_MS } from "./sim-storage.ts";
+import type { MemberData } from "./sim-volume.ts";
+
+/** The limits of a machine's disk. A run may change them at any time. */
+export class SimDevice {
+  capacityBytes: number = 2 ** 40;
+  /** Taken by other programs. */
+  foreignBytes = 0;
+  /** Snapshots have their own bandwidth, so that a small store can stand for a large one. */
+  readonly bytesPerMs = { log: 200_000, snapshots: 200_000 };
+  hasReserve = false;
+  /** Deletes the data directory under the running process. */
+  deleteFiles: () => void = () => undefined;
+
+  freeBytes({ disk, snapshots }: MemberData): number {
+    const ownBytes = disk.sizeBytes() + snapshots.bytesFrom(disk.snapshot.lastIncludedIndex);
+    const otherBytes = this.foreignBytes + (this.hasReserve ? RESERVE_BYTES : 0);
+    return Math.max(0, this.capacityBytes - ownBytes - otherBytes);
+  }
+}
+
+export interface DeviceUser {
+  readonly device: SimDevice;
+  readonly data: MemberData;
+  readonly process: SimProcess;
+}
+
+/** A data directory whose writes take space and time on a device. */
+export class DeviceDirectory extends SimDirectory implements NodeDirectory {
+  readonly volume: Volume;
+  readonly #user: DeviceUser;
+  #isFull = false;
+  #isLost = false;
+
+  constructor(options: SimDirectoryOptions, user: DeviceUser) {
+    super({ ...options, snapshots: limitedSnapshots(options.snapshots, user) });
+    this.#user = user;
+    this.volume = volumeOf(user);
+  }
+
+  override persist(batch: PersistBatch, done: () => void): void {
+    if (this.#isLost) return;
+    const { device, data, process } = this.#user;
+    const bytes = batch.entries.reduce((sum, entry) => sum + entry.data.length, 0);
+    this.#isFull = bytes > device.freeBytes(data);
+    if (this.#isFull) process.after(FULL_RETRY_MS, () => this.persist(batch, done));
+    else super.persist(batch, () => process.after(bytes / device.bytesPerMs.log, done));
+  }
+
+  override state(): "ok" | "full" {
+    return this.#isFull ? "full" : super.state();
+  }
+
+  whenLost(onLost: (loss: string) => void): void {
+    const { device, process } = this.#user;
+    device.deleteFiles = () => {
+      this.#isLost = true;
+      process.deliver(() => onLost("its data directory was deleted"));
+    };
+  }
+}
+
+function volumeOf({ device, data, process }: DeviceUser): Volume {
+  return {
+    measure: (done) => {
+      const space = {
+        totalBytes: device.capacityBytes,
+        freeBytes: device.freeBytes(data),
+        transientBytes: data.snapshots.bytesFrom(data.disk.snapshot.lastIncludedIndex + 1),
+      };
+      process.after(1, () => done(space));
+    },
+    // The model's log has no unused pages.
+    reclaim: () => undefined,
+    setReserve: (isHeld) => void (device.hasReserve = isHeld),
+  };
+}
+
+function limitedSnapshots(store: SnapshotStore, user: DeviceUser): SnapshotStore {
+  const { device, data, process } = user;
+  const limit = <File extends Pick<SnapshotWriter, "write" | "abort">>(
+    file: File,
+    onDiscarded: OnDiscarded | undefined,
+  ): File => {
+    const [write, abort] = [file.write.bind(file), file.abort.bind(file)];
+    file.write = (chunk, done) => {
+      if (chunk.length <= device.freeBytes(data)) {
+        write(chunk, () => process.after(chunk.length / device.bytesPerMs.snapshots, done));
+        return;
+      }
+      abort();
+      file.abort = () => undefined;
+      process.soon(() => onDiscarded?.(true));
+    };
+    return file;
+  };
+  return {
+    create: (index, term, onDiscarded) => limit(store.create(index, term), onDiscarded),
+    receive: (name, totalBytes, onDiscarded) => limit(store.receive(name, totalBytes), onDiscarded),
+    open: () => store.open(),
+  };
+}
