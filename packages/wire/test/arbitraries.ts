@@ -490,6 +490,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     conflictIndex: integer,
     round: integer,
     freeBytes: integer,
+    windowBytes: integer,
   }),
   TimeoutNow: message("TimeoutNow", { term: integer, leaderId: identifier }),
   ReadIndex: message("ReadIndex", { term: integer, requestId: integer }),

@@ -9,7 +9,7 @@ import { SnapshotIntake } from "./snapshot-intake.ts";
 import { INSTALL_CHUNK_BYTES, STARTUP_CHUNK_BYTES, SnapshotRestorer } from "./snapshot-restorer.ts";
 import type { SnapshotRoom } from "./snapshot-room.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
-import { SnapshotTaker } from "./snapshot-taker.ts";
+import { LOG_RESERVE_BYTES, SnapshotTaker, type LogGrowth } from "./snapshot-taker.ts";
 
 export interface DriverSnapshotsOptions {
   readonly nodeId: NodeId;
@@ -127,8 +127,14 @@ export class DriverSnapshots {
     return this.#awaited !== null;
   }
 
+  get logGrowth(): LogGrowth | null {
+    return this.#taker.logGrowth;
+  }
+
+  /** Whether the log has used up its allowance and the reserve. */
   get isLogFull(): boolean {
-    return this.#taker.isLogFull;
+    const growth = this.logGrowth;
+    return growth !== null && growth.appliedBytes >= growth.releasedBytes + LOG_RESERVE_BYTES;
   }
 
   /** Loads the stored snapshot at startup. `done` may be called synchronously. */

@@ -31,6 +31,7 @@ import { PendingProposals } from "./pending-proposals.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { PendingTransfers } from "./pending-transfers.ts";
 import { SlowLinks } from "./slow-links.ts";
+import type { LogGrowth } from "./snapshot-taker.ts";
 import { CHUNK_MAX_BYTES } from "./snapshot-transfer.ts";
 import { TickSource } from "./tick-source.ts";
 
@@ -367,9 +368,9 @@ export class RaftDriver<Result> {
     return this.#proposals;
   }
 
-  /** A leader must accept no writes meanwhile: they outpace the snapshot that will free the log. */
-  get isLogFull(): boolean {
-    return this.#snapshots.isLogFull;
+  /** A leader must pace its writes by this, or they outrun the snapshot that will free the log. */
+  get logGrowth(): LogGrowth | null {
+    return this.#snapshots.logGrowth;
   }
 
   /** Tries to begin a snapshot that is not due. Returns false if there is nothing new to save. */
@@ -608,7 +609,7 @@ export class RaftDriver<Result> {
    * with a full log, for reads and lease renewals.
    */
   #pauseOrResume(): void {
-    const isHeldBack = this.isLogFull && this.#core.role !== "leader";
+    const isHeldBack = this.#snapshots.isLogFull && this.#core.role !== "leader";
     const isPaused = isHeldBack || this.#applier.hasBacklog || this.#snapshots.isInstalling;
     if (isPaused !== this.#isApplyingPaused) this.#core.pauseApplying(isPaused);
     this.#isApplyingPaused = isPaused;

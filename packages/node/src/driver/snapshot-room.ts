@@ -1,5 +1,7 @@
 /** Decides whether the disk has room for a snapshot. */
 export interface SnapshotRoom {
+  /** The estimated size of a snapshot of the current state. */
+  readonly expectedBytes: number;
   /** Whether a snapshot of the current state fits. If so, the caller begins it. */
   tryTake(): boolean;
   /** The same for the leader's snapshot. */

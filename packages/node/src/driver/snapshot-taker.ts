@@ -11,6 +11,19 @@ import type { SnapshotRoom } from "./snapshot-room.ts";
 /** Default for the bytes of applied entries that trigger a snapshot. */
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
 
+/** During a snapshot, the log may exceed its allowance by this much, for clients that write little. */
+export const LOG_RESERVE_BYTES: number = 8 * 1024 * 1024;
+
+/** The part of that allowance that is released when the snapshot begins. */
+const RELEASED_AT_START = 1 / 4;
+
+/** How far the log has grown during the snapshot in progress, and how far it may have by now. */
+export interface LogGrowth {
+  readonly snapshotIndex: LogIndex;
+  readonly appliedBytes: number;
+  readonly releasedBytes: number;
+}
+
 /** Bytes read from the state machine per event loop iteration. */
 const CHUNK_BYTES = 128 * 1024;
 
@@ -101,6 +114,7 @@ interface Taking {
   snapshot: StateSnapshot | null;
   readonly writer: SnapshotWriter;
   readonly startedMs: number;
+  readonly expectedBytes: number;
   bytes: number;
   readonly rhythm: ApplyRhythm;
   /** The timer that ends the current pause, or null. */
@@ -136,12 +150,18 @@ export class SnapshotTaker {
     return this.#taking?.writer.name.lastIncludedIndex ?? null;
   }
 
-  /** Whether the log has grown as far as it may during a snapshot. A small `logBytes` must not slow writes. */
-  get isLogFull(): boolean {
-    if (this.#taking === null) return false;
-    return (
-      this.#appliedBytes >= dueBytes(SNAPSHOT_LOG_DEFAULT_BYTES, this.#options.snapshotBytes())
-    );
+  /** Null unless a snapshot is in progress. */
+  get logGrowth(): LogGrowth | null {
+    if (this.#taking === null) return null;
+    const { writer, bytes, expectedBytes } = this.#taking;
+    // The default, because a small `logBytes` must not slow writes.
+    const allowedBytes = dueBytes(SNAPSHOT_LOG_DEFAULT_BYTES, this.#options.snapshotBytes());
+    const progress = bytes < expectedBytes ? bytes / expectedBytes : 1;
+    return {
+      snapshotIndex: writer.name.lastIncludedIndex,
+      appliedBytes: this.#appliedBytes,
+      releasedBytes: allowedBytes * (RELEASED_AT_START + (1 - RELEASED_AT_START) * progress),
+    };
   }
 
   applied(entry: LogEntry): void {
@@ -247,6 +267,7 @@ export class SnapshotTaker {
       snapshot: stateMachine.snapshot(),
       writer: store.create(index, term, onDiscarded),
       startedMs: clock.nowMs(),
+      expectedBytes: room?.expectedBytes ?? this.#options.snapshotBytes(),
       bytes: 0,
       rhythm: new ApplyRhythm(clock.nowMs()),
       pause: null,
@@ -263,7 +284,10 @@ export class SnapshotTaker {
     taking.pause = null;
     clock.soon(() => {
       if (taking.isOver) return;
-      const pauseMs = taking.bytes < PAUSE_FROM_BYTES ? 0 : taking.rhythm.heldUpMs(clock.nowMs());
+      // Near the log's allowance, the writes may be waiting for this very snapshot.
+      const isAwaited = 2 * this.#appliedBytes > (this.logGrowth?.releasedBytes ?? 0);
+      const mayPause = taking.bytes >= PAUSE_FROM_BYTES && !isAwaited;
+      const pauseMs = mayPause ? taking.rhythm.heldUpMs(clock.nowMs()) : 0;
       if (pauseMs === 0) this.#writeChunk(taking);
       else taking.pause = clock.after(pauseMs, () => this.#schedule(taking));
     });

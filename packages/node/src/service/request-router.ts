@@ -15,7 +15,7 @@ import type { BackupRequests } from "./backup/backup-requests.ts";
 import { errorReply } from "./error-reply.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { MemberParts } from "./member-parts.ts";
-import type { RequestContext } from "./request-context.ts";
+import type { Caller, RequestContext } from "./request-context.ts";
 import { addedBytes } from "./request-traits.ts";
 import type { Gates } from "../faults/gates.ts";
 import type { LabRequests } from "./lab-requests.ts";
@@ -141,7 +141,7 @@ export class RequestRouter {
     const { config, clock, store } = node;
     this.#node = node;
     this.#quota = new StoreQuota(store, config.storeLimits, node.backups);
-    this.#window = new WriteWindow(clock);
+    this.#window = new WriteWindow(node);
     this.#workWindow = new WorkWindow(node);
     this.#reads = new ReadRequests(node);
     this.#pacer = new ReadPacer(store, clock);
@@ -182,6 +182,7 @@ export class RequestRouter {
   /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
     this.#workWindow.release(context);
+    this.#window.release(context);
   }
 
   /** Calls `reply` once, now or later. */
@@ -272,8 +273,8 @@ export class RequestRouter {
     const isTooLong = request.type === "Txn" && this.#writes.lengthRefusal(request) !== null;
     const work = isTooLong ? null : this.#workWindow.weigh(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
-    else if (this.#window.passes(request)) this.#propose(request, reply, sharesEntries, principal);
-    else this.#writeThroughWindow(request, reply, sharesEntries, principal);
+    else if (this.#window.tryPass(request, caller)) this.#propose(request, reply, sharesEntries, principal);
+    else this.#writeThroughWindow(request, reply, context, caller);
   }
 
   #writeThroughWorkWindow(
@@ -282,33 +283,29 @@ export class RequestRouter {
     work: number,
     context: RequestContext,
   ): void {
-    const { sharesEntries } = context;
-    const { principal } = context.caller;
+    const { caller } = context;
     const propose = (admitted: WriteRequest, counted: Reply): void =>
-      this.#writeThroughWindow(admitted, counted, sharesEntries, principal);
+      this.#writeThroughWindow(admitted, counted, context, caller);
     this.#workWindow.add({ request, reply, propose }, work, context);
   }
 
+  /** `caller`: the context's when the request arrived. */
   #writeThroughWindow(
     request: WriteRequest,
     reply: Reply,
-    sharesEntries: boolean,
-    principal: Principal | null,
+    context: RequestContext,
+    caller: Caller,
   ): void {
-    this.#window.add(request, reply, (admitted, counted) => {
+    const propose = (admitted: WriteRequest, counted: Reply): void => {
       const refusal = this.#refuseByState(admitted.type);
-      if (refusal === null) this.#propose(admitted, counted, sharesEntries, principal);
+      if (refusal === null) this.#propose(admitted, counted, context.sharesEntries, caller.principal);
       else counted(errorReply(this.#node, admitted.requestId, refusal));
-    });
+    };
+    this.#window.add({ request, reply, propose, context }, caller);
   }
 
   #refuseByMemory(request: WriteRequest): Refusal | null {
-    const { driver } = this.#node;
-    if (driver.live.role !== "leader") return null;
-    if (!driver.isLogFull) return this.#quota.refuse(request);
-    const message =
-      "writes outpace the leader's disk, and wait for its snapshot: retry, or write more slowly";
-    return { code: "overloaded", message };
+    return this.#node.driver.live.role === "leader" ? this.#quota.refuse(request) : null;
   }
 
   #propose(

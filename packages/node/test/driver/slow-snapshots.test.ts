@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
-import { SNAPSHOT_LOG_DEFAULT_BYTES } from "../../src/driver/snapshot-taker.ts";
+import { SNAPSHOT_LOG_DEFAULT_BYTES, type LogGrowth } from "../../src/driver/snapshot-taker.ts";
 import { SnapshotCluster } from "./snapshot-cluster.ts";
 
 const MIB = 1024 * 1024;
 /** Trailing, before a snapshot, during it, not applied, in flight, and this test's own writes. */
-const LOG_MAX_MIB = 2 + 33 + 33 + 33 + 9 + 4;
+const LOG_MAX_MIB = 2 + 41 + 41 + 33 + 9 + 4;
+
+function isLogFull({ logGrowth }: { logGrowth: LogGrowth | null }): boolean {
+  return logGrowth !== null && logGrowth.appliedBytes >= logGrowth.releasedBytes;
+}
 
 for (const slowCount of [1, 2, 3]) {
   test(`RaftDriver: with ${slowCount} slow disks, every log stays bounded and all members catch up`, () => {
@@ -24,7 +28,7 @@ for (const slowCount of [1, 2, 3]) {
     const data = new Uint8Array(MIB).fill(1);
     const filled = new Set();
     for (let step = 0; step < 200; step++) {
-      if (!leader.isLogFull && leader.proposals.size < 4) {
+      if (!isLogFull(leader) && leader.proposals.size < 4) {
         leader.propose(data, (outcome) => assert.equal(outcome.kind, "applied"));
       }
       cluster.runFor(2 + random.below(4));
@@ -32,7 +36,7 @@ for (const slowCount of [1, 2, 3]) {
         const { driver } = cluster.life(id);
         const { firstLogIndex, lastLogIndex } = driver.view();
         assert.ok(lastLogIndex - firstLogIndex < LOG_MAX_MIB, `${id} at step ${step}`);
-        if (driver.isLogFull) filled.add(id);
+        if (isLogFull(driver)) filled.add(id);
       }
     }
     assert.equal(filled.size, slowCount);
@@ -49,11 +53,11 @@ test("RaftDriver: a follower that is elected with a full log applies it, so that
   for (const id of cluster.ids) cluster.start(id);
   const first = cluster.leader();
   cluster.fileDelayUs = () => 60_000_000;
-  cluster.write(40, MIB);
+  cluster.write(48, MIB);
   cluster.crash(first);
   const { driver } = cluster.life(cluster.leader());
-  cluster.runUntil("it has applied its log", () => driver.lastApplied > 41);
-  assert.ok(driver.isLogFull);
+  cluster.runUntil("it has applied its log", () => driver.lastApplied > 49);
+  assert.ok(isLogFull(driver));
 });
 
 /** A follower that has installed a snapshot, acknowledged all entries, and then fell silent. */

@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { combineObservers } from "../../src/reports/observers.ts";
-import { DiskSpace } from "../../src/service/disk/disk-space.ts";
 import type { Volume } from "../../src/storage/volume.ts";
 import { testNode } from "../server/test-node.ts";
 import { bytes, Leader } from "./housekeeping-leader.ts";
@@ -10,7 +8,7 @@ import { bytes, Leader } from "./housekeeping-leader.ts";
 const MIB = 1024 * 1024;
 
 /** A store of 1 MiB on a volume with `freeMib`. */
-function spaceOf(freeMib: number) {
+function spaceOf(freeMib: number, log = {}) {
   const leader = new Leader();
   leader.housekeeper.stop();
   leader.put("large", "x".repeat(MIB));
@@ -18,7 +16,7 @@ function spaceOf(freeMib: number) {
   const seen = { snapshots: 0, isReserveHeld: true };
   const volume: Volume = {
     measure: (done) =>
-      done({ totalBytes: 1000 * MIB, freeBytes: disk.freeMib * MIB, transientBytes: 0 }),
+      done({ totalBytes: 1000 * MIB, freeBytes: disk.freeMib * MIB, transientBytes: 0, ...log }),
     reclaim: () => undefined,
     setReserve: (isHeld) => void (seen.isReserveHeld = isHeld),
   };
@@ -87,17 +85,18 @@ test("DiskSpace: a leader's snapshot that does not fit makes the disk short", ()
   assert.deepEqual([space.tryReceive(20 * MIB), space.isShort], [true, false]);
 });
 
-test("DiskSpace: a short follower gets a snapshot if the first entry after a start shrinks the store", () => {
-  const { leader, node, seen } = spaceOf(500);
-  leader.put("large", "x".repeat(MIB));
-  leader.put("large", "");
-  const { revision } = leader.do({ kind: "delete", key: bytes("large") });
-  const space = new DiskSpace(node, { hasShortFollower: () => true, onMeasured: () => undefined });
-  const observer = combineObservers([space]);
-  observer.onStep(node.driver.view(), node.driver.view());
-  leader.do({ kind: "maintain", compactRevision: revision, check: null });
-  observer.onApplied({ index: 1, term: 1, kind: "command", data: bytes("") }, null);
-  space.start();
-  leader.clock.pass(500);
-  assert.equal(seen.snapshots, 1);
+test("DiskSpace: a short disk offers half of its free space to the log", () => {
+  const { leader, space, disk } = spaceOf(10);
+  const entries = [{ index: 1, term: 1, kind: "command", data: new Uint8Array(MIB - 32) }] as const;
+  for (const windowMib of [5, 4, 3, 2, 1, 0, 0]) {
+    assert.equal(space.report().windowBytes, windowMib * MIB);
+    disk.freeMib -= 1;
+    space.onPersisted({ sequence: 1, hardState: null, entries });
+    leader.clock.pass(10);
+  }
+});
+
+test("DiskSpace: a log on its own file system needs the margin, but no room for a snapshot", () => {
+  assert.equal(spaceOf(500, { logFreeBytes: 15 * MIB }).space.isShort, true);
+  assert.equal(spaceOf(500, { logFreeBytes: 16 * MIB }).space.isShort, false);
 });

@@ -11,6 +11,7 @@ import type { RequestRouter, UnaryRequest } from "../../src/service/request-rout
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
+import { LOG_RESERVE_BYTES } from "../../src/driver/snapshot-taker.ts";
 
 const KEY = new Uint8Array(1);
 
@@ -121,12 +122,51 @@ for (const [later, code] of [
   });
 }
 
-test("RequestRouter: a leader whose log waits for a snapshot delays writes, and a follower names the leader", () => {
-  const codes = (["leader", "follower"] as const).map((role) => {
-    const replies: ClientReply[] = [];
-    const router = routerOf(role, () => "ok", { isLogFull: true });
-    router.handle(PUT, (reply) => replies.push(reply), contextOf());
-    return replies.map((reply) => reply.type === "ErrorReply" && reply.code);
-  });
-  assert.deepEqual(codes, [["overloaded"], ["notLeader"]]);
+/** A node whose log has used all that its snapshot has released. `passed` lists what got a reply. */
+function duringSnapshot(role: Role) {
+  const clock = new SimClock();
+  const logGrowth = { snapshotIndex: 1, appliedBytes: 1000, releasedBytes: 1000 };
+  const router = routerOf(role, () => "ok", { logGrowth }, clock);
+  const passed: string[] = [];
+  const put = (address: string, ...sizes: number[]) => {
+    const context = { ...contextOf(), caller: { ...contextOf().caller, address } };
+    for (const size of sizes) {
+      const request = { ...PUT, value: new Uint8Array(size) };
+      router.handle(request, () => passed.push(`${address} ${size}`), context);
+    }
+    clock.pass(10);
+    return context;
+  };
+  return { clock, logGrowth, router, passed, put };
+}
+
+test("RequestRouter: during a snapshot, heavy writers take turns in order, and a light one passes them", () => {
+  const { clock, logGrowth, passed, put } = duringSnapshot("leader");
+  put("a", 100_000, 100_001, 1);
+  put("b", 100_000);
+  put("c", 1);
+  assert.deepEqual(passed.splice(0), ["c 1"]);
+  for (const expected of [["a 100000"], ["b 100000"], ["a 100001", "a 1"]]) {
+    logGrowth.releasedBytes += 100_000;
+    clock.pass(10);
+    assert.deepEqual(passed.splice(0), expected);
+  }
+});
+
+test("RequestRouter: during a snapshot, many writers of small values cannot use up the reserve", () => {
+  const { passed, put } = duringSnapshot("leader");
+  for (let at = 0; at < 200; at++) put(`bulk-${at}`, ...Array.from({ length: 12 }, () => 8000));
+  assert.ok(passed.length * 8000 < LOG_RESERVE_BYTES);
+  put("light", 100);
+  assert.equal(passed.at(-1), "light 100");
+});
+
+test("RequestRouter: during a snapshot, no write waits at a follower, or after its caller has left", () => {
+  const follower = duringSnapshot("follower");
+  follower.put("a", 100_000);
+  assert.deepEqual(follower.passed, ["a 100000"]);
+  const { router, passed, put } = duringSnapshot("leader");
+  put("stays", 100_000);
+  router.release(put("leaves", 100_000));
+  assert.deepEqual(passed, ["leaves 100000"]);
 });

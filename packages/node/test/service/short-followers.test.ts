@@ -29,8 +29,9 @@ const REPLY: AppendEntriesReply = {
   round: 0,
 };
 
-test("ShortFollowers: a short follower gets entries only if a quorum needs it and its whole backlog fits", () => {
+test("ShortFollowers: a backlog must fit the follower's window, or its free space if a quorum needs it", () => {
   for (const [isN2Up, freeMib, backlogMib, isSent] of [
+    [true, 18, 9, true],
     [true, 18, 10, false],
     [false, 18, 10, true],
     [false, 18, 40, false],
@@ -39,8 +40,7 @@ test("ShortFollowers: a short follower gets entries only if a quorum needs it an
     const node = testNode();
     node.driver.bytesAfter = () => backlogMib * MIB;
     const leader = new ShortFollowers(node, node.disk.space);
-    leader.onMessageReceived("n3", { ...REPLY, freeBytes: freeMib * MIB });
-    assert.equal(leader.outbound("n3", APPEND), null, "a step sends before it is observed");
+    leader.onMessageReceived("n3", { ...REPLY, freeBytes: freeMib * MIB, windowBytes: (freeMib / 2) * MIB });
     const peers: readonly object[] = [
       { id: "n2", state: "replicate", recentlyActive: isN2Up },
       { id: "n3", state: "replicate", recentlyActive: true },
@@ -50,5 +50,8 @@ test("ShortFollowers: a short follower gets entries only if a quorum needs it an
     leader.onStep(view, view);
     assert.equal(leader.outbound("n3", APPEND), isSent ? APPEND : null);
     assert.notEqual(leader.outbound("n3", { ...APPEND, entries: [] }), null);
+    node.driver.view = () => ({ ...view, firstLogIndex: 1 });
+    assert.equal(leader.needSnapshotOf(17 * MIB), !isSent);
+    assert.equal(leader.needSnapshotOf(18 * MIB), false, "the log is kept for a snapshot that does not fit");
   }
 });

@@ -116,6 +116,8 @@ export const RAFT_CODECS = t.byType(
       round: t.integer,
       /** The sender's free disk space, only if its next snapshot lacks room. The core ignores it. */
       freeBytes: t.optional(t.integer),
+      /** With `freeBytes`: how many more bytes of entries the sender takes. */
+      windowBytes: t.optional(t.integer),
     }),
     {
       toFields: (m, code) => {
@@ -130,6 +132,7 @@ export const RAFT_CODECS = t.byType(
           m.round,
         ];
         if (m.freeBytes !== undefined) fields.push(m.freeBytes);
+        if (m.windowBytes !== undefined) fields.push(m.windowBytes);
         return fields;
       },
       fromFields: (fields) => {
@@ -144,7 +147,10 @@ export const RAFT_CODECS = t.byType(
           round: asInteger(fields[7], "AppendEntriesReply.round"),
         } as const;
         if (fields.length <= 8) return reply;
-        return { ...reply, freeBytes: asInteger(fields[8], "AppendEntriesReply.freeBytes") };
+        const freeBytes = asInteger(fields[8], "AppendEntriesReply.freeBytes");
+        if (fields.length === 9) return { ...reply, freeBytes };
+        const windowBytes = asInteger(fields[9], "AppendEntriesReply.windowBytes");
+        return { ...reply, freeBytes, windowBytes };
       },
     },
   ),

@@ -23,7 +23,8 @@ const ROW_BYTES = 32;
 const UNLIMITED: VolumeSpace = { totalBytes: Infinity, freeBytes: Infinity, transientBytes: 0 };
 
 interface DiskSpaceOwner {
-  readonly hasShortFollower: () => boolean;
+  /** Whether a follower could catch up only from a new snapshot of `bytes`. */
+  readonly isSnapshotAwaited: (bytes: number) => boolean;
   readonly onMeasured: () => void;
 }
 
@@ -47,8 +48,8 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   #retryAtMs: number | null = null;
   /** What a snapshot would replace. Infinity if that includes trailing entries. */
   #replaceableBytes = Infinity;
-  /** The store's largest size since the last snapshot that left no trailing entries. */
-  #peakBytes = 0;
+  /** The entries stored since the last snapshot, and those of them that were stored while short. */
+  #logged = { bytes: 0, whileShortBytes: 0 };
   #pausedUntilMs = 0;
   /** When the free space last changed by more than a MiB, and to what. */
   #level = { atMs: 0, freeBytes: 0 };
@@ -79,9 +80,20 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     return this.#retryAtMs !== null || this.#spareBytes < this.#marginBytes;
   }
 
-  /** As last measured, within the range of the protocol's integers. */
-  get freeBytes(): number {
-    return Math.max(0, Math.min(this.#space.freeBytes, Number.MAX_SAFE_INTEGER));
+  get expectedBytes(): number {
+    return this.#size.bytes;
+  }
+
+  /**
+   * What a short follower tells its leader. It takes entries until they have used half of its free
+   * space. The other half is for the snapshot that ends the shortage once the store has shrunk.
+   */
+  report(): { freeBytes: number; windowBytes: number } {
+    const { freeBytes, logFreeBytes = freeBytes } = this.#space;
+    // Under a disk quota, the measured space is not there.
+    const usableBytes = Math.min(logFreeBytes, this.#retryAtMs === null ? Infinity : MARGIN_BYTES);
+    const windowBytes = (usableBytes - this.#unmeasuredBytes - this.#logged.whileShortBytes) / 2;
+    return { freeBytes: wireInteger(freeBytes), windowBytes: wireInteger(windowBytes) };
   }
 
   /** Counts a write that is about to be proposed. False if those in flight may use up the margin. */
@@ -105,8 +117,7 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     const snapshotBytes = this.#size.bytes;
     if (!this.#fits(snapshotBytes)) return false;
     this.#replaceableBytes = snapshotBytes;
-    this.#isForFollower = this.#isFollowerOutdated;
-    if (!this.keepsTrailing) this.#peakBytes = snapshotBytes;
+    this.#isForFollower = this.#owner.isSnapshotAwaited(snapshotBytes);
     return true;
   }
 
@@ -120,11 +131,6 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     this.#replaceableBytes = Infinity;
   }
 
-  /** Not after each entry, because the first one after a loaded snapshot may shrink the store. */
-  onStep(): void {
-    this.#peakBytes = Math.max(this.#peakBytes, this.#size.bytes);
-  }
-
   onApplied({ data }: LogEntry): void {
     this.#replaceableBytes += data.length + ROW_BYTES;
   }
@@ -133,7 +139,12 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     let bytes = 0;
     for (const { data } of entries) bytes += data.length + ROW_BYTES;
     if (bytes > 0 || snapshot?.keepsLog === false) this.#incomingBytes = 0;
-    if (snapshot !== undefined) this.#retryAtMs = null;
+    if (snapshot !== undefined) {
+      this.#retryAtMs = null;
+      this.#logged = { bytes: 0, whileShortBytes: 0 };
+    }
+    this.#logged.bytes += bytes;
+    this.#logged.whileShortBytes = this.isShort ? this.#logged.whileShortBytes + bytes : 0;
     this.#admittedBytes = Math.max(0, this.#admittedBytes - bytes);
     this.#unmeasuredBytes += bytes;
     if (this.#unmeasuredBytes >= MIB || snapshot !== undefined) this.#measure();
@@ -150,9 +161,9 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
 
   /** What would be free while the next snapshot is complete, and the current one not yet deleted. */
   get #spareBytes(): number {
-    const { freeBytes, transientBytes } = this.#space;
+    const { freeBytes, logFreeBytes = Infinity, transientBytes } = this.#space;
     const nextBytes = Math.max(this.#size.lastingBytes, this.#incomingBytes);
-    return freeBytes - Math.max(0, nextBytes - transientBytes);
+    return Math.min(logFreeBytes, freeBytes - Math.max(0, nextBytes - transientBytes));
   }
 
   /** Space is freed a margin before the disk is short, so that writes need not be refused. */
@@ -162,7 +173,7 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
 
   #fits(bytes: number): boolean {
     const isPaused = this.#node.clock.nowMs() < (this.#retryAtMs ?? -Infinity);
-    return !isPaused && bytes + MIB <= this.#space.freeBytes;
+    return !isPaused && fitsSnapshot(bytes, this.#space.freeBytes);
   }
 
   #measure(): void {
@@ -213,14 +224,17 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   #wouldSnapshotHelp(nowMs: number): boolean {
     if (this.#size.isFalling) return false;
     if (this.#retryAtMs !== null) return nowMs >= this.#retryAtMs;
-    const freedBytes = this.#replaceableBytes - this.#size.bytes;
+    const logBytes = this.#space.logFreeBytes === undefined ? 0 : this.#logged.bytes;
+    const freedBytes = Math.max(logBytes, this.#replaceableBytes - this.#size.bytes);
     if (this.#isTight && freedBytes >= this.#marginBytes / 4) return true;
-    return this.#isFollowerOutdated && nowMs >= this.#pausedUntilMs;
+    return nowMs >= this.#pausedUntilMs && this.#owner.isSnapshotAwaited(this.#size.bytes);
   }
+}
 
-  /** A short follower is sent no entries, so only a snapshot tells it that the store has shrunk. */
-  get #isFollowerOutdated(): boolean {
-    const shrunkBytes = this.#peakBytes - this.#size.bytes;
-    return this.#owner.hasShortFollower() && shrunkBytes >= Math.max(MIB, this.#peakBytes / 16);
-  }
+export function fitsSnapshot(bytes: number, freeBytes: number): boolean {
+  return bytes + MIB <= freeBytes;
+}
+
+function wireInteger(bytes: number): number {
+  return Math.max(0, Math.min(Math.floor(bytes), Number.MAX_SAFE_INTEGER));
 }

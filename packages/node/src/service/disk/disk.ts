@@ -28,7 +28,7 @@ export class Disk {
   constructor(node: Parts) {
     this.#node = node;
     this.space = new DiskSpace(node, {
-      hasShortFollower: () => !this.#followers.isEmpty,
+      isSnapshotAwaited: (bytes) => this.#followers.needSnapshotOf(bytes),
       onMeasured: () => this.#reportShortage(),
     });
     this.#followers = new ShortFollowers(node, this.space);

@@ -1,22 +1,27 @@
-import type { NodeId, RaftMessage } from "@quorate/wire";
+import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
 import type { DriverObserver } from "../../driver/driver-outcomes.ts";
 import type { Replica } from "../../membership/replica.ts";
 import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
-import type { DiskSpace } from "./disk-space.ts";
+import { type DiskSpace, fitsSnapshot } from "./disk-space.ts";
 
 /** Fits in the preallocated write-ahead log, so that deletes reach a disk with no free space. */
 const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
 
+interface Report {
+  readonly freeBytes: number;
+  readonly windowBytes: number;
+  /** The window begins after this entry. */
+  readonly storedIndex: LogIndex;
+}
+
 /**
- * Keeps a leader from filling the disks of followers that have no room for their next snapshot. If the
- * other voters are a quorum, such a follower is sent no entries, which to Raft is a loss of messages.
- * Otherwise it is sent all if they fit, and the leader refuses the writes that add data.
+ * Flow control for followers that have no room for their next snapshot. Each advertises how many bytes
+ * of entries it still takes. The leader withholds a larger backlog, which to Raft is a loss of messages.
  */
 export class ShortFollowers implements DriverObserver<unknown> {
   readonly #node: Replica;
   readonly #space: DiskSpace;
-  /** The free bytes of each short follower. */
-  readonly #short = new Map<NodeId, number>();
+  readonly #short = new Map<NodeId, Report>();
   #needed: readonly NodeId[] = [];
 
   constructor(node: Replica, space: DiskSpace) {
@@ -24,37 +29,44 @@ export class ShortFollowers implements DriverObserver<unknown> {
     this.#space = space;
   }
 
-  get isEmpty(): boolean {
-    return this.#short.size === 0;
-  }
-
   /** The short voters, if there is no quorum without them. */
   get needed(): readonly NodeId[] {
     return this.#needed;
   }
 
+  /** Whether a follower has room for a snapshot of `bytes`, but not for what it would be sent now. */
+  needSnapshotOf(bytes: number): boolean {
+    const { driver } = this.#node;
+    return driver.view().peers.some(({ id, state }) => {
+      const report = this.#short.get(id);
+      if (report === undefined || !fitsSnapshot(bytes, report.freeBytes)) return false;
+      if (state !== "snapshot") return !this.#fitsBacklog(id, report);
+      const { bytes: storedBytes, sending } = driver.snapshotStatus();
+      const sentBytes = sending.get(id)?.bytes ?? 0;
+      return sentBytes === 0 && !fitsSnapshot(storedBytes, report.freeBytes);
+    });
+  }
+
   /** The message to send, or null to drop it. */
   outbound(to: NodeId, message: RaftMessage): RaftMessage | null {
     if (message.type === "AppendEntriesReply") {
-      return this.#space.isShort ? { ...message, freeBytes: this.#space.freeBytes } : message;
+      return this.#space.isShort ? { ...message, ...this.#space.report() } : message;
     }
     if (message.type !== "AppendEntries" || message.entries.length === 0) return message;
-    const freeBytes = this.#short.get(to);
-    if (freeBytes === undefined) return message;
-    // Part of a backlog restores no quorum, and takes the room for the snapshot that would.
-    const backlogBytes = this.#node.driver.bytesAfter(message.prevLogIndex + 1);
-    const fits = backlogBytes <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
-    return fits && this.#needed.includes(to) ? message : null;
+    const report = this.#short.get(to);
+    return report === undefined || this.#fitsBacklog(to, report) ? message : null;
   }
 
   onMessageReceived(from: NodeId, message: RaftMessage): void {
     if (message.type !== "AppendEntriesReply") return;
-    if (message.freeBytes === undefined) this.#short.delete(from);
-    else this.#short.set(from, message.freeBytes);
+    const { freeBytes, windowBytes = 0, success, matchIndex, conflictIndex } = message;
+    const storedIndex = success ? matchIndex : conflictIndex - 1;
+    if (freeBytes === undefined) this.#short.delete(from);
+    else this.#short.set(from, { freeBytes, windowBytes, storedIndex });
   }
 
   onStep(_before: RaftView, { role, peers, configuration }: RaftView): void {
-    if (this.isEmpty && this.#needed.length === 0) return;
+    if (this.#short.size === 0 && this.#needed.length === 0) return;
     const isActive = (id: NodeId): boolean =>
       role === "leader" && peers.some((peer) => peer.id === id && peer.recentlyActive);
     for (const id of this.#short.keys()) if (!isActive(id)) this.#short.delete(id);
@@ -68,5 +80,14 @@ export class ShortFollowers implements DriverObserver<unknown> {
     this.#needed = hasQuorum(configuration, hasRoom)
       ? []
       : [...this.#short.keys()].filter((id) => isVoter(configuration, id));
+  }
+
+  /** All or nothing: part of a backlog restores no quorum, and takes the room for a snapshot that would. */
+  #fitsBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: Report): boolean {
+    const { driver } = this.#node;
+    const firstIndex = Math.max(storedIndex + 1, driver.view().firstLogIndex);
+    const bytes = (driver.entryAt(firstIndex)?.data.length ?? 0) + driver.bytesAfter(firstIndex);
+    if (bytes <= windowBytes) return true;
+    return this.#needed.includes(id) && bytes <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
   }
 }

@@ -10,7 +10,7 @@ import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
 import { TurnQueue } from "../turn-queue.ts";
 import { validateWrite, type WriteRequest } from "./write-requests.ts";
-import { copyRequest } from "./write-window.ts";
+import { copyRequest, DISCONNECTED } from "./write-window.ts";
 import { traitsOf } from "../request-traits.ts";
 import { ownerOf } from "../access/owner-of.ts";
 
@@ -98,7 +98,7 @@ export class WorkWindow {
       for (const write of user.queue) {
         if (write.context !== context) continue;
         this.#dequeue(user, write);
-        this.#refuse(write, { code: "overloaded", message: "the caller has disconnected" });
+        this.#refuse(write, DISCONNECTED);
         this.#schedule(user);
       }
     }

@@ -1,6 +1,10 @@
 import type { ClientReply } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
-import type { Clock } from "../../ports/clock.ts";
+import { errorReply } from "../error-reply.ts";
+import type { MemberParts } from "../member-parts.ts";
+import type { Refusal } from "../refusal.ts";
+import type { Caller, RequestContext } from "../request-context.ts";
+import { LogAllowance } from "./log-allowance.ts";
 import type { WriteRequest } from "./write-requests.ts";
 import { addedBytes } from "../request-traits.ts";
 
@@ -13,6 +17,10 @@ const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
  * long.
  */
 const TARGET_MS = 500;
+/** Waiting writes check at this interval whether the snapshot has released more of the log. */
+const POLL_MS = 5;
+
+export const DISCONNECTED: Refusal = { code: "overloaded", message: "the caller has disconnected" };
 
 type Reply = (reply: ClientReply) => void;
 type Propose = (request: WriteRequest, reply: Reply) => void;
@@ -22,36 +30,61 @@ interface QueuedWrite {
   readonly sizeBytes: number;
   readonly reply: Reply;
   readonly propose: Propose;
+  readonly context: RequestContext;
 }
 
 /**
- * Backpressure for large writes. Entries commit in log order, so on a slow link a keep-alive would
- * wait for every large write before it, and its lease would expire. Writes that exceed the window
- * are queued here in order instead, and keep-alives overtake them.
+ * Backpressure for writes that outpace a link or a snapshot. Entries commit in log order, so a
+ * keep-alive would wait for every large write before it, and its lease would expire. Writes that exceed
+ * the window or the log's allowance wait here instead. Each connection keeps its order, and they take turns.
  */
 export class WriteWindow {
-  readonly #clock: Pick<Clock, "nowMs" | "soon">;
-  readonly #queue: QueuedWrite[] = [];
+  readonly #node: MemberParts;
+  readonly #allowance: LogAllowance;
+  /** By the client's address, which forwarding preserves. The first has the next turn. */
+  readonly #queues = new Map<string, Set<QueuedWrite>>();
   #inFlightBytes = 0;
   #windowBytes: number = WINDOW_MIN_BYTES;
+  /** Whether a queued write waits for the window. */
+  #isWindowFull = false;
+  #isDrainScheduled = false;
+  #isPolling = false;
 
-  constructor(clock: Pick<Clock, "nowMs" | "soon">) {
-    this.#clock = clock;
+  constructor(node: MemberParts) {
+    this.#node = node;
+    this.#allowance = new LogAllowance(node.driver);
   }
 
-  /** Whether `request` can skip {@link add}. */
-  passes(request: WriteRequest): boolean {
-    return this.#queue.length === 0 && addedBytes(request) < LARGE_BYTES;
-  }
-
-  /** Calls `propose` now or later. The front ends bound the queue: they charge a request until its reply. */
-  add(request: WriteRequest, reply: Reply, propose: Propose): void {
+  /** If true, `request` is admitted, and skips {@link add}. */
+  tryPass(request: WriteRequest, { address }: Caller): boolean {
     const sizeBytes = addedBytes(request);
-    if (this.#queue.length === 0 && this.#fits(sizeBytes)) {
-      this.#start({ request, sizeBytes, reply, propose });
+    if (sizeBytes >= LARGE_BYTES || this.#queues.has(address)) return false;
+    return this.#allowance.tryAdmit(address, sizeBytes);
+  }
+
+  /** Calls `propose` now or later. The front ends bound the queues: they charge a request until its reply. */
+  add(write: Omit<QueuedWrite, "sizeBytes">, { address }: Caller): void {
+    const sizeBytes = addedBytes(write.request);
+    const isNext = this.#queues.size === 0 && this.#fits(sizeBytes);
+    if (isNext && this.#allowance.tryAdmit(address, sizeBytes)) {
+      this.#start({ ...write, sizeBytes });
       return;
     }
-    this.#queue.push({ request: copyRequest(request), sizeBytes, reply, propose });
+    const queued = { ...write, request: copyRequest(write.request), sizeBytes };
+    this.#queues.set(address, (this.#queues.get(address) ?? new Set<QueuedWrite>()).add(queued));
+    this.#drainSoon();
+  }
+
+  /** Drops the queued writes of a caller that has disconnected, which nothing is charged for any more. */
+  release(context: RequestContext): void {
+    for (const [address, queue] of this.#queues) {
+      for (const write of queue) {
+        if (write.context !== context) continue;
+        queue.delete(write);
+        write.reply(errorReply(this.#node, write.request.requestId, DISCONNECTED));
+      }
+      if (queue.size === 0) this.#queues.delete(address);
+    }
   }
 
   #fits(sizeBytes: number): boolean {
@@ -65,13 +98,12 @@ export class WriteWindow {
 
   /** Separate from `#start`, so that the closure does not retain the request's frame. */
   #counted(sizeBytes: number, reply: Reply): Reply {
-    const startMs = this.#clock.nowMs();
+    const startMs = this.#node.clock.nowMs();
     this.#inFlightBytes += sizeBytes;
     return (outcome) => {
       this.#inFlightBytes -= sizeBytes;
-      if (outcome.type !== "ErrorReply") this.#adapt(sizeBytes, this.#clock.nowMs() - startMs);
-      // Deferred, because the driver may be in the middle of applying entries.
-      if (this.#queue.length > 0) this.#clock.soon(() => this.#drain());
+      if (outcome.type !== "ErrorReply") this.#adapt(sizeBytes, this.#node.clock.nowMs() - startMs);
+      this.#drainSoon();
       reply(outcome);
     };
   }
@@ -79,18 +111,49 @@ export class WriteWindow {
   #adapt(sizeBytes: number, tookMs: number): void {
     if (tookMs > 2 * TARGET_MS) {
       this.#windowBytes = Math.max(WINDOW_MIN_BYTES, this.#windowBytes / 2);
-    } else if (tookMs < TARGET_MS && this.#queue.length > 0) {
-      // Grow only while writes are queued: a window that is not full does not test the link.
+    } else if (tookMs < TARGET_MS && this.#isWindowFull) {
+      // A window that is not full does not test the link.
       this.#windowBytes = Math.min(WINDOW_MAX_BYTES, this.#windowBytes + sizeBytes);
     }
   }
 
+  /** Deferred, because the driver may be in the middle of applying entries. */
+  #drainSoon(): void {
+    if (this.#isDrainScheduled || this.#queues.size === 0) return;
+    this.#isDrainScheduled = true;
+    this.#node.clock.soon(() => {
+      this.#isDrainScheduled = false;
+      this.#drain();
+    });
+  }
+
   #drain(): void {
-    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
-      if (!this.#fits(next.sizeBytes)) return;
-      this.#queue.shift();
+    this.#isWindowFull = false;
+    // A connection that has had its turn moves to the end of the map, where this loop meets it again.
+    for (const [address, queue] of this.#queues) {
+      const [next] = queue;
+      if (next === undefined) continue;
+      // Large writes do not pass each other, or the largest might never fit.
+      this.#isWindowFull ||= !this.#fits(next.sizeBytes);
+      if (this.#isWindowFull && next.sizeBytes >= LARGE_BYTES) continue;
+      if (!this.#allowance.tryAdmit(address, next.sizeBytes)) {
+        this.#poll();
+        continue;
+      }
+      queue.delete(next);
+      this.#queues.delete(address);
+      if (queue.size > 0) this.#queues.set(address, queue);
       this.#start(next);
     }
+  }
+
+  #poll(): void {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    this.#node.clock.after(POLL_MS, () => {
+      this.#isPolling = false;
+      this.#drain();
+    });
   }
 }
 

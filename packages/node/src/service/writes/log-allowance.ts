@@ -1,0 +1,50 @@
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { LOG_RESERVE_BYTES } from "../../driver/snapshot-taker.ts";
+
+/** A write's size in the log, without its keys and values. */
+const OVERHEAD_BYTES = 64;
+/** A connection may take this fraction of what is left of the reserve, so some is always left. */
+const RESERVE_SHARE = 1 / 128;
+
+interface Account {
+  readonly snapshotIndex: number;
+  /** Includes the writes that are not applied yet. */
+  admittedBytes: number;
+  reserveUsedBytes: number;
+  readonly reserveByAddress: Map<string, number>;
+}
+
+/**
+ * Shares out the room that a leader's log has during a snapshot. Connections that write little draw on
+ * a reserve, so they go on even while the snapshot makes no progress, as during its final sync.
+ */
+export class LogAllowance {
+  readonly #driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">;
+  #account: Account | null = null;
+
+  constructor(driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">) {
+    this.#driver = driver;
+  }
+
+  /** Counts a write that adds `sizeBytes`. Returns false if it must wait. */
+  tryAdmit(address: string, sizeBytes: number): boolean {
+    const growth = this.#driver.logGrowth;
+    if (growth === null || this.#driver.live.role !== "leader") return true;
+    const { snapshotIndex, appliedBytes, releasedBytes } = growth;
+    if (this.#account?.snapshotIndex !== snapshotIndex) {
+      const reserveByAddress = new Map<string, number>();
+      this.#account = { snapshotIndex, admittedBytes: 0, reserveUsedBytes: 0, reserveByAddress };
+    }
+    const account = this.#account;
+    const bytes = sizeBytes + OVERHEAD_BYTES;
+    const usedBytes = Math.max(account.admittedBytes, appliedBytes);
+    if (usedBytes - account.reserveUsedBytes >= releasedBytes) {
+      const ownBytes = (account.reserveByAddress.get(address) ?? 0) + bytes;
+      if (ownBytes > (releasedBytes + LOG_RESERVE_BYTES - usedBytes) * RESERVE_SHARE) return false;
+      account.reserveByAddress.set(address, ownBytes);
+      account.reserveUsedBytes += bytes;
+    }
+    account.admittedBytes = usedBytes + bytes;
+    return true;
+  }
+}

@@ -1,0 +1,19 @@
+import { test } from "node:test";
+import { simulateGuards } from "../src/guards/guard-run.ts";
+
+const FACTOR = process.env["QUORATE_LONG_TESTS"] === "1" ? 10 : 1;
+
+for (const [fault, seeds, promise] of [
+  ["foreignFile", 5, "a nearly full follower completes a quorum after another failure"],
+  ["smallDisks", 6, "disks that the store has outgrown recover after a delete and a compaction"],
+  ["stuckMember", 4, "a member that can store nothing stops no writes and holds no reads"],
+  ["slowSnapshots", 3, "small writes go on while a bulk load outpaces the snapshots"],
+] as const) {
+  test(`disk guards: ${promise}`, async () => {
+    for (let seed = 1; seed <= seeds * FACTOR; seed++) {
+      await simulateGuards(fault, seed).catch((cause: unknown) => {
+        throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
+      });
+    }
+  });
+}
