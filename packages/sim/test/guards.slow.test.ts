@@ -7,6 +7,7 @@ for (const [fault, seeds, promise] of [
   ["foreignFile", 5, "a nearly full follower completes a quorum after another failure"],
   ["smallDisks", 6, "disks that the store has outgrown recover after a delete and a compaction"],
   ["stuckMember", 4, "a member that can store nothing stops no writes and holds no reads"],
+  ["lostSnapshots", 5, "members whose snapshots are deleted write new ones and serve again"],
   ["slowSnapshots", 3, "small writes go on while a bulk load outpaces the snapshots"],
 ] as const) {
   test(`disk guards: ${promise}`, async () => {

@@ -493,12 +493,8 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     windowBytes: integer,
   }),
   TimeoutNow: message("TimeoutNow", { term: integer, leaderId: identifier }),
-  ReadIndex: message("ReadIndex", { term: integer, requestId: integer }),
-  ReadIndexReply: message("ReadIndexReply", {
-    term: integer,
-    requestId: integer,
-    readIndex: orNull(integer),
-  }),
+  ReadIndex: message("ReadIndex", readRequest),
+  ReadIndexReply: message("ReadIndexReply", { ...readRequest, readIndex: orNull(integer) }),
   InstallSnapshot: message("InstallSnapshot", {
     term: integer,
     leaderId: identifier,

@@ -2,7 +2,6 @@ import type {
   ClientReply,
   GetRequest,
   NodeId,
-  Principal,
   RangeRequest,
   RequestAnsweredBy,
   RequestId,
@@ -267,13 +266,12 @@ export class RequestRouter {
   }
 
   #write(request: WriteRequest, reply: Reply, context: RequestContext): void {
-    const { sharesEntries, caller } = context;
-    const { principal } = caller;
+    const { caller } = context;
     // It will be refused, so estimating, copying and queueing it would be wasted.
     const isTooLong = request.type === "Txn" && this.#writes.lengthRefusal(request) !== null;
     const work = isTooLong ? null : this.#workWindow.weigh(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
-    else if (this.#window.tryPass(request, caller)) this.#propose(request, reply, sharesEntries, principal);
+    else if (this.#window.tryPass(request, caller)) this.#propose(request, reply, context, caller);
     else this.#writeThroughWindow(request, reply, context, caller);
   }
 
@@ -298,7 +296,7 @@ export class RequestRouter {
   ): void {
     const propose = (admitted: WriteRequest, counted: Reply): void => {
       const refusal = this.#refuseByState(admitted.type);
-      if (refusal === null) this.#propose(admitted, counted, context.sharesEntries, caller.principal);
+      if (refusal === null) this.#propose(admitted, counted, context, caller);
       else counted(errorReply(this.#node, admitted.requestId, refusal));
     };
     this.#window.add({ request, reply, propose, context }, caller);
@@ -311,8 +309,8 @@ export class RequestRouter {
   #propose(
     request: WriteRequest,
     reply: Reply,
-    sharesEntries: boolean,
-    principal: Principal | null,
+    { sharesEntries }: RequestContext,
+    { principal }: Caller,
   ): void {
     const refusal =
       this.#node.disk.refuseWrites() ??

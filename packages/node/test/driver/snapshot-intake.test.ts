@@ -36,7 +36,7 @@ class Scene {
       tryTake: assert.fail,
       ranOut: assert.fail,
       keepsTrailing: true,
-expectedBytes: 0,
+      expectedBytes: 0,
     },
     onRejected: (_from, _name, reason) => assert.fail(reason),
   });

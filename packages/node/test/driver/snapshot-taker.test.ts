@@ -40,7 +40,7 @@ class Scene {
         tryReceive: () => false,
         ranOut: assert.fail,
         keepsTrailing: true,
-expectedBytes: 0,
+        expectedBytes: 0,
       },
       clock: this.clock,
       random: { below: (exclusiveMax) => exclusiveMax - 1 },

@@ -40,7 +40,11 @@ test("ShortFollowers: a backlog must fit the follower's window, or its free spac
     const node = testNode();
     node.driver.bytesAfter = () => backlogMib * MIB;
     const leader = new ShortFollowers(node, node.disk.space);
-    leader.onMessageReceived("n3", { ...REPLY, freeBytes: freeMib * MIB, windowBytes: (freeMib / 2) * MIB });
+    leader.onMessageReceived("n3", {
+      ...REPLY,
+      freeBytes: freeMib * MIB,
+      windowBytes: (freeMib / 2) * MIB,
+    });
     const peers: readonly object[] = [
       { id: "n2", state: "replicate", recentlyActive: isN2Up },
       { id: "n3", state: "replicate", recentlyActive: true },
@@ -52,6 +56,10 @@ test("ShortFollowers: a backlog must fit the follower's window, or its free spac
     assert.notEqual(leader.outbound("n3", { ...APPEND, entries: [] }), null);
     node.driver.view = () => ({ ...view, firstLogIndex: 1 });
     assert.equal(leader.needSnapshotOf(17 * MIB), !isSent);
-    assert.equal(leader.needSnapshotOf(18 * MIB), false, "the log is kept for a snapshot that does not fit");
+    assert.equal(
+      leader.needSnapshotOf(18 * MIB),
+      false,
+      "the log is kept for a snapshot that does not fit",
+    );
   }
 });

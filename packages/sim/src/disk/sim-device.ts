@@ -21,6 +21,15 @@ export class SimDevice {
   hasReserve = false;
   /** Deletes the data directory under the running process. */
   deleteFiles: () => void = () => undefined;
+  /** Whether the current snapshot's file is deleted. The process can still read it through its handle. */
+  isSnapshotLost = false;
+  onSnapshotChange: (loss: string | null) => void = () => undefined;
+
+  setSnapshotLost(isLost: boolean): void {
+    if (isLost === this.isSnapshotLost) return;
+    this.isSnapshotLost = isLost;
+    this.onSnapshotChange(isLost ? "its snapshot was deleted" : null);
+  }
 
   freeBytes({ disk, snapshots }: MemberData): number {
     const ownBytes = disk.sizeBytes() + snapshots.bytesFrom(disk.snapshot.lastIncludedIndex);
@@ -52,13 +61,22 @@ export class DeviceDirectory extends SimDirectory implements NodeDirectory {
     if (this.#isLost) return;
     const { device, data, process } = this.#user;
     const bytes = batch.entries.reduce((sum, entry) => sum + entry.data.length, 0);
+    const finish = (): void => {
+      if (batch.snapshot !== undefined) device.setSnapshotLost(false);
+      done();
+    };
     this.#isFull = bytes > device.freeBytes(data);
     if (this.#isFull) process.after(FULL_RETRY_MS, () => this.persist(batch, done));
-    else super.persist(batch, () => process.after(bytes / device.bytesPerMs.log, done));
+    else super.persist(batch, () => process.after(bytes / device.bytesPerMs.log, finish));
   }
 
   override state(): "ok" | "full" {
     return this.#isFull ? "full" : super.state();
+  }
+
+  whenSnapshotLost(onChange: (loss: string | null) => void): void {
+    const { device, process } = this.#user;
+    device.onSnapshotChange = (loss) => process.soon(() => onChange(loss));
   }
 
   whenLost(onLost: (loss: string) => void): void {
@@ -105,7 +123,18 @@ function limitedSnapshots(store: SnapshotStore, user: DeviceUser): SnapshotStore
     return file;
   };
   return {
-    create: (index, term, onDiscarded) => limit(store.create(index, term), onDiscarded),
+    create: (index, term, onDiscarded) => {
+      const file = limit(store.create(index, term), onDiscarded);
+      if (index !== data.disk.snapshot.lastIncludedIndex) return file;
+      // It takes the place of the current file, with no switch of the log.
+      const finish = file.finish.bind(file);
+      file.finish = (done, check) =>
+        finish(() => {
+          device.setSnapshotLost(false);
+          done();
+        }, check);
+      return file;
+    },
     receive: (name, totalBytes, onDiscarded) => limit(store.receive(name, totalBytes), onDiscarded),
     open: () => store.open(),
   };

@@ -8,7 +8,12 @@ import type { SimNode } from "../machine/sim-node.ts";
 import { Stage } from "../machine/stage.ts";
 import { deviceOf, GuardSite, MIB } from "./guard-site.ts";
 
-export type DiskFault = "foreignFile" | "smallDisks" | "stuckMember" | "slowSnapshots";
+export type DiskFault =
+  | "foreignFile"
+  | "smallDisks"
+  | "stuckMember"
+  | "lostSnapshots"
+  | "slowSnapshots";
 type Play = (site: GuardSite, random: SeededRandom) => Promise<void>;
 
 /** The longest that a bulk load may delay another client's small write. */
@@ -68,6 +73,19 @@ const stuckMember: Play = async (site, random) => {
   await site.requireHealthy();
 };
 
+/** A clean-up job deletes the snapshots of some members, which may be idle. */
+const lostSnapshots: Play = async (site, random) => {
+  await site.succeed("a load", site.write("data/", MIB));
+  await site.stage.runFor(2000);
+  for (const node of site.members) node.serving?.assembly.driver.takeSnapshot();
+  await site.stage.runFor(500);
+  if (random.chance(0.5)) await site.succeed("a put", site.client.put("later", ""));
+  const devices = site.members.slice(random.below(3)).map(deviceOf);
+  for (const device of devices) device.setSnapshotLost(true);
+  await site.require("new snapshots", () => devices.every((one) => !one.isSnapshotLost), 5000);
+  await site.requireHealthy();
+};
+
 /** A bulk load outpaces the snapshots of some members. */
 const slowSnapshots: Play = async (site, random) => {
   const { stage, client, members } = site;
@@ -92,7 +110,13 @@ const slowSnapshots: Play = async (site, random) => {
   await site.succeed("the bulk load", load);
 };
 
-const FAULTS: Record<DiskFault, Play> = { foreignFile, smallDisks, stuckMember, slowSnapshots };
+const FAULTS: Record<DiskFault, Play> = {
+  foreignFile,
+  smallDisks,
+  stuckMember,
+  lostSnapshots,
+  slowSnapshots,
+};
 
 async function restart({ stage }: GuardSite, node: SimNode): Promise<void> {
   node.crash();
