@@ -442,6 +442,8 @@ const principal: fc.Arbitrary<Principal> = fc.oneof(
 const historyCursor = record({ revision: integer, sub: integer, key: orNull(bytes()) });
 const few = { maxLength: 3 };
 
+const readRequest = { term: integer, requestId: integer };
+
 /** One arbitrary for each message type: a new type without one does not compile. */
 export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<MessageOf<T>> } = {
   Hello: fc.oneof(

@@ -28,7 +28,7 @@ test("members: with one of three down no change costs the quorum, and a forced o
   await context.test("an address where nobody listens is refused, with what to do", async () => {
     const update = ["member", "update", other, nowhere] as const;
     const { stderr } = await quorate.fail(1, ...update);
-    assert.match(stderr, /refuses connections; start n\d there first, or use --force/u);
+    assert.match(stderr, /refuses connections; start n\d there first, or force the change/u);
     assert.equal((await quorate.fail(1, ...update, "--dry-run")).stderr, stderr);
     const json = await quorate.fail(1, ...update, "-o", "json");
     const { what, try: remedies } = JSON.parse(json.stderr) as Failure;

@@ -61,8 +61,8 @@ export function checkAddress(newAddress: NewAddress, facts: AddressFacts): Addre
   }
   const remedy = isNewcomer
     ? `while a member is down or runs an older release, the cluster cannot detect another ` +
-      `cluster's data: start ${id} there first, with --join, or use --force`
-    : `start ${id} there first, or use --force if it will move there later`;
+      `cluster's data: start ${id} there first, with --join, or force the change`
+    : `start ${id} there first, or force the change if it will move there later`;
   const message = `${address} ${answer.reason}; ${remedy}`;
   return { kind: "refused", code: "quorumAtRisk", message };
 }

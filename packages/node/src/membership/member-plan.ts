@@ -225,7 +225,7 @@ function faultOfLoopback(id: NodeId, text: string, known: Addresses): string | n
   if (other === undefined) return null;
   return (
     `${text} is a loopback address, but ${other[0]} is at ${other[1]}: use the machine's address, ` +
-    "or --force if every machine forwards that port"
+    "or force the change if every machine forwards that port"
   );
 }
 

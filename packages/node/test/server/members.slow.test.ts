@@ -283,7 +283,7 @@ test("members: a node that moves to another address is found there", async (t) =
   const wanted = { kind: "updateAddress", id: before.nodeId, address } as const;
   const early = await change(t, rest, wanted);
   assert.ok(early.type === "ErrorReply");
-  assert.match(early.message, /refuses connections; start n\d there first, or use --force/u);
+  assert.match(early.message, /refuses connections; start n\d there first, or force the change/u);
   const reply = await change(t, rest, wanted, { force: true });
   assert.equal(reply.type, "ChangeMembersReply");
   const config = { ...before, listenAddress: address, advertiseAddress: address, bootstrap: false };

@@ -228,7 +228,7 @@ test("a server that nobody can ask is not added to a lineage without an origin, 
   await ask(REPLACE);
   const [outcome] = outcomes;
   assert.ok(outcome?.kind === "refused" && outcome.code === "quorumAtRisk");
-  assert.match(outcome.message ?? "", /start n4 there first, with --join, or use --force/u);
+  assert.match(outcome.message ?? "", /start n4 there first, with --join, or force the change/u);
   assert.equal(asked.length, 0);
   await ask(REPLACE, { force: true });
   assert.equal(asked.length, 1);

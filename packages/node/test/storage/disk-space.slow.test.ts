@@ -14,7 +14,7 @@ async function write({ client }: DaemonCluster, mib: number, keys = Infinity): P
   for (let count = 0; count < 4 * mib; count++) await client.put(`k/${count % keys}`, VALUE);
 }
 
-/** Writes until puts are refused, and returns the revision that the error advises to compact. */
+/** Writes until puts are refused, and returns the revision that the error advises to compact, or 0. */
 async function fill(cluster: DaemonCluster, keys = Infinity): Promise<number> {
   await assert.rejects(write(cluster, 64, keys));
   const leader = await cluster.leaderNow();
@@ -22,8 +22,8 @@ async function fill(cluster: DaemonCluster, keys = Infinity): Promise<number> {
   // The client retries a refusal, and reports a timeout if its deadline falls within an attempt.
   return eventually("a refusal", async () => {
     const error = await cluster.client.put("k/0", "", { timeoutMs: 500 }).then(() => "", String);
-    const revision = /quorate compact (\d+)/u.exec(error)?.[1];
-    return revision === undefined ? null : Number(revision);
+    const advice = /quorate compact (\d+)|delete keys, then/u.exec(error);
+    return advice === null ? null : Number(advice[1] ?? 0);
   });
 }
 

@@ -1,5 +1,5 @@
 import type { NodeId, RaftMessage, StorageState } from "@quorate/wire";
-import { shrinkRemedy } from "@quorate/wire";
+import { NO_SNAPSHOT_ROOM, shrinkRemedy } from "@quorate/wire";
 import type { DriverObserver } from "../../driver/driver-outcomes.ts";
 import type { AimedFaults } from "../../faults/aimed-faults.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
@@ -9,8 +9,6 @@ import { LostFiles } from "./lost-files.ts";
 import { ShortFollowers } from "./short-followers.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Shortage } from "../../storage/index.ts";
-
-const NO_ROOM = "the disk is full, with no room for the next snapshot";
 
 interface Parts extends Replica {
   readonly faults: AimedFaults | null;
@@ -69,8 +67,8 @@ export class Disk {
     const { directory, store } = this.#node;
     const waiting = this.#node.faults?.disk.shortage ?? directory.shortage();
     if (waiting !== null || !this.space.isShort) return waiting;
-    const remedy = `Free disk space, or ${shrinkRemedy(store.revision)}`;
-    return { what: NO_ROOM, remedy, isOfRoom: true };
+    const remedy = `Free disk space, or ${shrinkRemedyOf(store)}`;
+    return { what: NO_SNAPSHOT_ROOM, remedy, isOfRoom: true };
   }
 
   /** A leader whose disk is full or stalled rejects writes, because it could not complete them. */
@@ -92,8 +90,8 @@ export class Disk {
     const { needed } = this.#followers;
     const short = this.space.isShort ? [identity.nodeId, ...needed] : needed;
     if (short.length > 0) {
-      const remedy = `free disk space, or ${shrinkRemedy(store.revision)}`;
-      const message = `on ${short.toSorted().join(", ")} ${NO_ROOM}: ${remedy}; reads and deletes still work`;
+      const remedy = `free disk space, or ${shrinkRemedyOf(store)}`;
+      const message = `on ${short.toSorted().join(", ")} ${NO_SNAPSHOT_ROOM}: ${remedy}; reads and deletes still work`;
       return { code: "storageFull", message };
     }
     if (this.space.admit(bytes)) return null;
@@ -121,4 +119,8 @@ export class Disk {
       details: { shortage: what },
     });
   }
+}
+
+function shrinkRemedyOf({ revision, compactRevision, oldVersions }: Replica["store"]): string {
+  return shrinkRemedy(revision, compactRevision < revision && oldVersions.oldVersionCount > 0);
 }

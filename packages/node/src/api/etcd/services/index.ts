@@ -6,7 +6,7 @@ import { roleHandlers, userHandlers } from "./auth/users.ts";
 import { maintenanceHandlers } from "./cluster/maintenance.ts";
 import { clusterHandlers } from "./cluster/members.ts";
 import { concurrencyHandlers } from "./concurrency/concurrency.ts";
-import { healthHandlers } from "./health.ts";
+import { HEALTH_HANDLERS } from "./health.ts";
 import { kvHandlers } from "./kv/kv.ts";
 import { RangeReads } from "./kv/range-reads.ts";
 import { leaseHandlers } from "./lease.ts";
@@ -26,5 +26,5 @@ export function createHandlers(backend: Backend): Partial<Handlers> {
     ...clusterHandlers(backend),
     ...maintenanceHandlers(backend, reads.steps),
   });
-  return { ...ofStore, ...healthHandlers(backend) };
+  return { ...ofStore, ...HEALTH_HANDLERS };
 }
