@@ -12,6 +12,8 @@ export interface Scene {
   readonly hasClient: boolean;
   /** Whether it shows a slow cluster live. Its boxes then stay in place when a client appears. */
   readonly isMoving?: boolean;
+  /** The voters of both configurations, while the newest leader's is a joint one (Raft §6). */
+  readonly joint?: { readonly old: readonly NodeId[]; readonly new: readonly NodeId[] } | null;
 }
 
 /** A node. Values that it did not report are null. */
@@ -53,24 +55,45 @@ export interface SceneNode {
 
 /** What changes too quickly to be watched, except on a slow cluster. */
 export interface Workings {
-  /** The end of its log. */
+  /** The end of its log, without gaps. A node that is down keeps its log. */
   readonly log: readonly SceneEntry[];
+  /** The last entry that its snapshot stands for. Entries that are still in `log` are drawn too. */
+  readonly snapshot?: { readonly index: number; readonly term: number } | null;
+  /** Only on a leader: the next entry that it will send to each follower. */
+  readonly nextIndex?: ReadonlyMap<NodeId, number>;
   /** All timers are drawn to the scale of the longest timeout, so the shortest bar expires first. */
   readonly timer: { readonly leftMs: number; readonly longestMs: number } | null;
-  /** The votes that it has received, or the copies of its latest write that a leader knows of. */
-  readonly tally: {
-    readonly of: "votes" | "copies";
-    readonly count: number;
-    readonly needed: number;
-  } | null;
+  readonly tally: Tally | null;
+}
+
+export interface Majority {
+  readonly count: number;
+  readonly needed: number;
+}
+
+/** What a node is counting. In a joint configuration, `count` and `needed` are those of C_old. */
+export interface Tally extends Majority {
+  /** Its votes, the copies of an entry that it knows of, or the confirmations for a read. */
+  readonly of: "votes" | "copies" | "confirmations";
+  /** The entry whose copies are counted. */
+  readonly index?: number;
+  /** Only in a joint configuration: the count in C_new. */
+  readonly inNew?: Majority;
 }
 
 export interface SceneEntry {
   readonly index: number;
   readonly term: number;
-  /** Such as `x=1`. Null for bookkeeping. */
+  /** A user's command, such as `x=1`. Null for any other entry. */
   readonly name: string | null;
-  readonly stage: "stored" | "committed" | "applied";
+  /**
+   * What an entry without a name is; bookkeeping by default. `joint` is C_old,new, `new` is the
+   * C_new after it, and `members` is any other configuration. `bare` is drawn as its term alone: an
+   * entry from a figure of the paper, or one whose content is unknown.
+   */
+  readonly kind?: "noop" | "members" | "joint" | "new" | "bare";
+  /** What this node has done with it. The last three are the outcomes of applying it. */
+  readonly stage: "stored" | "committed" | "applied" | "duplicate" | "refused";
 }
 
 /** One direction of a link. */
