@@ -33,3 +33,4 @@ export { addWaiting } from "./outbox.ts";
 export type { CoreImage } from "./core-image.ts";
 export type { ExpiryResult } from "./election.ts";
 export { TRAILING_MAX_BYTES } from "./install-snapshot.ts";
+export { UNAPPLIED_MAX_BYTES } from "./append-entries.ts";

@@ -1,4 +1,4 @@
-import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
+import type { LogEntry, LogIndex, NodeId, RaftMessage } from "@quorate/wire";
 import { pacedMs } from "@quorate/wire";
 import type { DriverObserver, ReadOutcome } from "../driver/driver-outcomes.ts";
 import type { Handshakes } from "../membership/handshakes.ts";
@@ -8,7 +8,7 @@ import type { RaftView } from "../raft/index.ts";
 import { BULK_CAPABILITY } from "../transport/inbound.ts";
 import type { Disk } from "./disk/disk.ts";
 
-/** A member that is behind may apply nothing for this long, or five election timeouts if longer. */
+/** A member may take this long to apply a committed entry, or five election timeouts if longer. */
 const LIMIT_MIN_MS = 3000;
 const LIMIT_ELECTIONS = 5;
 
@@ -21,9 +21,9 @@ interface Parts extends Replica {
 type FailedRead = Extract<ReadOutcome, { kind: "failed" }>;
 
 /**
- * Decides whether this member is stuck: it knows that it is behind the cluster, and has applied nothing
- * for some seconds, whatever the cause. Its reads would hang and its watches would be silent, so the
- * front ends send their clients elsewhere until it applies an entry again.
+ * Decides whether this member is stuck: it has not applied an entry that was committed some seconds
+ * ago, whatever the cause. Its reads would hang and its watches would be silent, so the
+ * front ends send their clients elsewhere until it has caught up.
  *
  * A member that only lacks a leader is not stuck, because there may be no better one.
  */
@@ -33,6 +33,9 @@ export class ProgressMonitor implements DriverObserver {
   readonly #listeners = new Set<() => void>();
   readonly #reads = new Set<(outcome: ReadOutcome) => void>();
   #leaderCommit: LogIndex = 0;
+  /** What the leader had committed when the current wait began. */
+  #awaitedIndex: LogIndex = 0;
+  #isStuck = false;
   #waitedMs = 0;
   /** Null if the member was not behind at the last step. */
   #lastStepMs: number | null = null;
@@ -47,7 +50,7 @@ export class ProgressMonitor implements DriverObserver {
   }
 
   get isStuck(): boolean {
-    return this.#waitedMs >= this.#limitMs;
+    return this.#isStuck;
   }
 
   /** Null unless the member is stuck. At this code, every released client looks for another node. */
@@ -84,8 +87,8 @@ export class ProgressMonitor implements DriverObserver {
     }
   }
 
-  onApplied(): void {
-    this.#reset();
+  onApplied({ index }: LogEntry): void {
+    if (index >= this.#awaitedIndex) this.#reset();
   }
 
   onAppliedPart(): void {
@@ -98,14 +101,17 @@ export class ProgressMonitor implements DriverObserver {
 
   onStep(_before: RaftView, view: RaftView): void {
     if (!this.#isBehind(view)) return this.#reset();
-    if (this.isStuck) return;
-    if (this.#isEntryArriving(view)) return this.#reset();
+    if (!this.#isStuck && this.#isEntryArriving(view)) return this.#reset();
     const { clock, identity, log } = this.#node;
     const nowMs = clock.nowMs();
+    if (this.#lastStepMs === null) this.#awaitedIndex = this.#leaderCommit;
     // After a pause of the process, the entries may be waiting in a socket.
     this.#waitedMs += Math.min(nowMs - (this.#lastStepMs ?? nowMs), 2 * identity.electionTimeoutMs);
     this.#lastStepMs = nowMs;
     if (this.#waitedMs < this.#limitMs) return;
+    this.#restartWait();
+    if (this.#isStuck) return;
+    this.#isStuck = true;
     log.warn("is not keeping up with the cluster, and refuses linearizable reads and watches");
     clock.soon(() => this.#notify());
   }
@@ -137,6 +143,11 @@ export class ProgressMonitor implements DriverObserver {
       this.#node.log.info("serves linearizable reads and watches again");
       this.#node.clock.soon(() => this.#notify());
     }
+    this.#isStuck = false;
+    this.#restartWait();
+  }
+
+  #restartWait(): void {
     this.#waitedMs = 0;
     this.#lastStepMs = null;
   }

@@ -170,3 +170,12 @@ test("RequestRouter: during a snapshot, no write waits at a follower, or after i
   router.release(put("leaves", 100_000));
   assert.deepEqual(passed, ["leaves 100000"]);
 });
+
+test("RequestRouter: a write that a snapshot holds up for two seconds gets a reply", () => {
+  const { clock, passed, put } = duringSnapshot("leader");
+  put("a", 100_000, 1);
+  clock.pass(1900);
+  assert.equal(passed.length, 0);
+  clock.pass(200);
+  assert.deepEqual(passed, ["a 100000", "a 1"]);
+});

@@ -84,14 +84,15 @@ test("a follower that gets heartbeats but no entries fails reads that would wait
   assert.deepEqual(results, ["GetReply"]);
 });
 
-test("a follower that is idle, leaderless or slowly catching up is never stuck", () => {
+test("a follower that is idle, leaderless or always a little behind is never stuck", () => {
   const { clock, commit, sendEntry, sendHeartbeats, progress } = follower();
   progress.addListener(() => assert.fail("it became stuck"));
   sendHeartbeats(5000);
   clock.pass(5000);
-  commit(100);
   for (let count = 0; count < 4; count++) {
-    sendHeartbeats(2500);
+    commit(count + 1);
+    sendHeartbeats(2400);
+    commit(count + 2);
     sendEntry();
   }
   assert.equal(progress.isStuck, false);
@@ -112,4 +113,15 @@ test("a follower that has lost its files is stuck, although it hears of no commi
   files.lose("raft.db was deleted");
   clock.pass(5000);
   assert.equal(progress.isStuck, true);
+});
+
+test("a follower that applies a backlog slowly is stuck until it has caught up", () => {
+  const { commit, sendEntry, sendHeartbeats, progress } = follower();
+  commit(4);
+  const states = [1, 2, 3, 4].map(() => {
+    sendHeartbeats(2000);
+    sendEntry();
+    return progress.isStuck;
+  });
+  assert.deepEqual(states, [false, true, true, false]);
 });

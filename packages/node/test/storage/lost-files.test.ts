@@ -108,3 +108,34 @@ test("lost files: a snapshot file that was only touched is not lost", async (t) 
   assert.equal(await storage.snapshots.findLoss(), null);
   await storage.close();
 });
+
+test("lost files: a disk that is short of space closes a deleted snapshot, but not an intact one", async (t) => {
+  const { directory, storage, point } = await change(t, "true");
+  const isOpen = (): boolean => {
+    storage.volume.reclaim();
+    const reader = storage.snapshots.open();
+    reader?.close();
+    return reader !== null;
+  };
+  assert.equal(isOpen(), true);
+  fs.rmSync(join(directory, "snapshots", "1-1.snap"));
+  await storage.snapshots.findLoss();
+  assert.equal(isOpen(), false);
+  await until("its space", () => storage.snapshots.transientBytes === 0);
+  await makeSnapshot(storage, point);
+  assert.equal(isOpen(), true);
+  await storage.close();
+});
+
+test("lost files: a repair waits for the target of a linked snapshot folder", async (t) => {
+  const { directory, storage, point } = await change(t, "rm -r snapshots; ln -s target snapshots");
+  storage.whenLost((loss) => assert.fail(loss));
+  const reported = new Promise((done) => void storage.whenSnapshotLost(done));
+  await storage.snapshots.findLoss();
+  const repaired = makeSnapshot(storage, point);
+  await reported;
+  fs.mkdirSync(join(directory, "target"));
+  await repaired;
+  assert.equal(await storage.snapshots.findLoss(), null);
+  await storage.close();
+});

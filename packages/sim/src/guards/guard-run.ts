@@ -1,6 +1,7 @@
 import { SNAPSHOT_LOG_DEFAULT_BYTES } from "@quorate/node/internal/driver/snapshot-taker";
 import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
 import { SeededRandom } from "@quorate/wire/random";
+import { compare, op } from "@quorate/client/lib";
 import { alone } from "../campaign/guarded-run.ts";
 import { settled } from "../clients/sim-program.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
@@ -94,10 +95,16 @@ const slowSnapshots: Play = async (site, random) => {
   for (const node of slow) deviceOf(node).bytesPerMs.snapshots = 600;
   for (const node of members) node.serving?.assembly.driver.takeSnapshot();
   const endMs = stage.nowMs + 9000;
-  const value = new Uint8Array(random.pick([8000, 100_000]));
+  const value = new Uint8Array(random.pick([12_000, 100_000]));
   const bulk = site.program("bulk").client;
   const writers = Array.from({ length: 24 }, async (_, at) => {
-    while (stage.nowMs < endMs) await bulk.put(`hot/${at}`, value);
+    while (stage.nowMs < endMs) {
+      const key = `hot/${at}`;
+      // A compared value fills the log, but not the store.
+      await (at % 2 === 0
+        ? bulk.put(key, value)
+        : bulk.txn({ compare: [compare(key, "value", "=", value)], success: [op.put(key, "")] }));
+    }
   });
   const load = Promise.all(writers);
   load.catch(() => undefined);
@@ -108,6 +115,7 @@ const slowSnapshots: Play = async (site, random) => {
     requireInvariant(isBounded, "Bounded Windows", () => "a log outgrows its allowance");
   }
   await site.succeed("the bulk load", load);
+  for (const node of members) await site.requireReply(node);
 };
 
 const FAULTS: Record<DiskFault, Play> = {

@@ -38,7 +38,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   HelloRefused: 7,
   HistoryUpdate: 4,
   AppendEntries: 9,
-  AppendEntriesReply: 9,
+  AppendEntriesReply: 10,
   Pong: 3,
   Found: 6,
   ActAs: 5,
@@ -78,7 +78,7 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "Found" || type === "ActAs") return [null];
   if (type === "WatchEvents") return [[]];
   if (type === "Watch") return [false];
-  if (type === "AppendEntriesReply") return [0];
+  if (type === "AppendEntriesReply") return [0, 0];
   if (type === "Range") return [false, false];
   if (type === "RangeReply") return [null, null];
   if (type === "Status") return [0, null];

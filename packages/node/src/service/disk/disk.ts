@@ -81,7 +81,8 @@ export class Disk {
       const message = `the leader cannot write: ${shortage.what}. ${shortage.remedy}; reads still work`;
       return { code: "storageFull", message };
     }
-    return { code: "overloaded", message: "the leader's disk is stalled; retry later" };
+    const cause = this.loss === null ? "'s disk is stalled" : ` has lost a file: ${this.loss}`;
+    return { code: "overloaded", message: `the leader${cause}; retry later` };
   }
 
   /** Judges a write that adds about `bytes` to the store, on the leader. */

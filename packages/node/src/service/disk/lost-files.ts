@@ -42,7 +42,7 @@ export class LostFiles {
   }
 
   #repair(loss: string): void {
-    this.#loss = `${loss} (the node writes a new snapshot if the disk has room, and then resumes)`;
+    this.#loss = `${loss} (the node writes a new snapshot once its folder exists and has room, and then resumes)`;
     this.#node.telemetry.emit({
       kind: "snapshotLost",
       severity: "warning",

@@ -1,3 +1,6 @@
+import type { Transaction } from "@quorate/wire";
+import { addedBytes } from "../request-traits.ts";
+import type { WriteRequest } from "./write-requests.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { LOG_RESERVE_BYTES } from "../../driver/snapshot-taker.ts";
 
@@ -47,4 +50,24 @@ export class LogAllowance {
     account.admittedBytes = usedBytes + bytes;
     return true;
   }
+}
+
+/** The keys and values that a write puts into the log, even those that it only compares or deletes. */
+export function loggedBytes(request: WriteRequest): number {
+  if (request.type === "Txn") return transactionBytes(request.transaction);
+  return request.type === "Delete" ? request.key.length : addedBytes(request);
+}
+
+function transactionBytes({ compare, success, failure }: Transaction): number {
+  let bytes = 0;
+  for (const { key, operand } of compare) {
+    bytes += key.length + (operand instanceof Uint8Array ? operand.length : 0);
+  }
+  for (const steps of [success, failure]) {
+    for (const step of steps) {
+      if (step.kind === "txn") bytes += transactionBytes(step);
+      else bytes += step.key.length + (step.kind === "put" ? step.value.length : 0);
+    }
+  }
+  return bytes;
 }

@@ -4,9 +4,8 @@ import { errorReply } from "../error-reply.ts";
 import type { MemberParts } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
-import { LogAllowance } from "./log-allowance.ts";
+import { LogAllowance, loggedBytes } from "./log-allowance.ts";
 import type { WriteRequest } from "./write-requests.ts";
-import { addedBytes } from "../request-traits.ts";
 
 /** Smaller writes are not counted: a connection has too few in flight to fill a slow link for long. */
 const LARGE_BYTES: number = 16 * 1024;
@@ -19,18 +18,30 @@ const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
 const TARGET_MS = 500;
 /** Waiting writes check at this interval whether the snapshot has released more of the log. */
 const POLL_MS = 5;
+/** Longer waits would outlast clients' timeouts, and abandoned writes would clog their connections. */
+const ALLOWANCE_WAIT_MS = 2000;
+
+const OUTPACED: Refusal = {
+  code: "overloaded",
+  message:
+    "writes outpace the leader's disk, and wait for its snapshot: retry, or write more slowly",
+};
 
 export const DISCONNECTED: Refusal = { code: "overloaded", message: "the caller has disconnected" };
 
 type Reply = (reply: ClientReply) => void;
 type Propose = (request: WriteRequest, reply: Reply) => void;
 
-interface QueuedWrite {
+interface Write {
   readonly request: WriteRequest;
-  readonly sizeBytes: number;
   readonly reply: Reply;
   readonly propose: Propose;
   readonly context: RequestContext;
+}
+
+interface QueuedWrite extends Write {
+  readonly sizeBytes: number;
+  readonly sinceMs: number;
 }
 
 /**
@@ -57,20 +68,21 @@ export class WriteWindow {
 
   /** If true, `request` is admitted, and skips {@link add}. */
   tryPass(request: WriteRequest, { address }: Caller): boolean {
-    const sizeBytes = addedBytes(request);
+    const sizeBytes = loggedBytes(request);
     if (sizeBytes >= LARGE_BYTES || this.#queues.has(address)) return false;
     return this.#allowance.tryAdmit(address, sizeBytes);
   }
 
   /** Calls `propose` now or later. The front ends bound the queues: they charge a request until its reply. */
-  add(write: Omit<QueuedWrite, "sizeBytes">, { address }: Caller): void {
-    const sizeBytes = addedBytes(write.request);
+  add(write: Write, { address }: Caller): void {
+    const sizeBytes = loggedBytes(write.request);
     const isNext = this.#queues.size === 0 && this.#fits(sizeBytes);
     if (isNext && this.#allowance.tryAdmit(address, sizeBytes)) {
-      this.#start({ ...write, sizeBytes });
+      this.#start(write, sizeBytes);
       return;
     }
-    const queued = { ...write, request: copyRequest(write.request), sizeBytes };
+    const sinceMs = this.#node.clock.nowMs();
+    const queued = { ...write, request: copyRequest(write.request), sizeBytes, sinceMs };
     this.#queues.set(address, (this.#queues.get(address) ?? new Set<QueuedWrite>()).add(queued));
     this.#drainSoon();
   }
@@ -78,12 +90,17 @@ export class WriteWindow {
   /** Drops the queued writes of a caller that has disconnected, which nothing is charged for any more. */
   release(context: RequestContext): void {
     for (const [address, queue] of this.#queues) {
-      for (const write of queue) {
-        if (write.context !== context) continue;
-        queue.delete(write);
-        write.reply(errorReply(this.#node, write.request.requestId, DISCONNECTED));
-      }
-      if (queue.size === 0) this.#queues.delete(address);
+      const own = [...queue].filter((write) => write.context === context);
+      this.#refuse(address, own, DISCONNECTED);
+    }
+  }
+
+  #refuse(address: string, writes: readonly QueuedWrite[], refusal: Refusal): void {
+    const queue = this.#queues.get(address);
+    for (const write of writes) queue?.delete(write);
+    if (queue?.size === 0) this.#queues.delete(address);
+    for (const { request, reply } of writes) {
+      reply(errorReply(this.#node, request.requestId, refusal));
     }
   }
 
@@ -92,7 +109,7 @@ export class WriteWindow {
     return this.#inFlightBytes + sizeBytes <= this.#windowBytes;
   }
 
-  #start({ request, sizeBytes, reply, propose }: QueuedWrite): void {
+  #start({ request, reply, propose }: Write, sizeBytes: number): void {
     propose(request, sizeBytes < LARGE_BYTES ? reply : this.#counted(sizeBytes, reply));
   }
 
@@ -137,13 +154,15 @@ export class WriteWindow {
       this.#isWindowFull ||= !this.#fits(next.sizeBytes);
       if (this.#isWindowFull && next.sizeBytes >= LARGE_BYTES) continue;
       if (!this.#allowance.tryAdmit(address, next.sizeBytes)) {
-        this.#poll();
+        const isOverdue = this.#node.clock.nowMs() - next.sinceMs >= ALLOWANCE_WAIT_MS;
+        if (isOverdue) this.#refuse(address, [...queue], OUTPACED);
+        else this.#poll();
         continue;
       }
       queue.delete(next);
       this.#queues.delete(address);
       if (queue.size > 0) this.#queues.set(address, queue);
-      this.#start(next);
+      this.#start(next, next.sizeBytes);
     }
   }
 

@@ -134,13 +134,21 @@ export class SnapshotDisk {
     });
   }
 
-  /** Creates an empty file, open for reading and writing. */
-  create(path: string): Promise<FileHandle> {
-    return this.#createOnce(path).catch((error: unknown) => {
-      // The folder may have been deleted just after it was made or found.
-      if (errorCode(error) !== "ENOENT") throw error;
-      return this.#createOnce(path);
-    });
+  /**
+   * Creates an empty file, open for reading and writing. `waitsForFolder`: if the folder is a link
+   * whose target is gone, waits until an operator brings that back.
+   */
+  async create(path: string, waitsForFolder = false): Promise<FileHandle> {
+    for (let isRetry = false; ; isRetry = true) {
+      try {
+        return await this.#createOnce(path);
+      } catch (error) {
+        // The folder may also have been deleted just after it was made or found.
+        const isMissing = errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR";
+        if (!isMissing || (isRetry && !waitsForFolder)) throw error;
+      }
+      if (isRetry) await delay(SHORTAGE_RETRY_MS, undefined, { signal: this.#stop.signal });
+    }
   }
 
   async #createOnce(path: string): Promise<FileHandle> {

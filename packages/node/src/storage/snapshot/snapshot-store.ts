@@ -83,7 +83,7 @@ export class FileSnapshotStore implements SnapshotStore {
       this.#disk,
       path,
       { lastIncludedIndex, lastIncludedTerm },
-      { onFinished, onDiscarded },
+      { onFinished, onDiscarded, waitsForFolder: (this.#current?.loss ?? null) !== null },
     );
   }
 
@@ -123,9 +123,19 @@ export class FileSnapshotStore implements SnapshotStore {
     this.#part = null;
   }
 
+  /** Closes the current file if it is lost. Its space may be all the room that its replacement has. */
+  releaseLost(): void {
+    const current = this.#current;
+    if (current === null || current.loss === null || current.isReplaced) return;
+    current.isReplaced = true;
+    this.#closeUnused(current);
+  }
+
   /** The space that files other than the current snapshot take. */
   get transientBytes(): number {
-    return this.#disk.openBytes - (this.#current?.totalBytes ?? 0);
+    return (
+      this.#disk.openBytes - (this.#current?.isReplaced === false ? this.#current.totalBytes : 0)
+    );
   }
 
   /** Says why the next start would not find the current snapshot, or yields null. */
@@ -144,7 +154,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
   open(): SnapshotReader | null {
     const stored = this.#current;
-    if (stored === null) return null;
+    if (stored === null || stored.isReplaced) return null;
     stored.readers += 1;
     return new FileSnapshotReader(this.#disk, stored, () => this.#closeUnused(stored));
   }

@@ -35,6 +35,8 @@ export interface PartFile extends SnapshotHeader {
 }
 
 interface WriterOwner {
+  /** See {@link SnapshotDisk.create}. */
+  readonly waitsForFolder: boolean;
   readonly onFinished: (header: SnapshotHeader, handle: FileHandle) => Promise<void>;
   readonly onDiscarded: OnDiscarded;
 }
@@ -65,7 +67,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     this.#path = path;
     this.#point = point;
     this.#owner = owner;
-    this.#handle = disk.create(path);
+    this.#handle = disk.create(path, owner.waitsForFolder);
     disk.run("creating a snapshot file", () => this.#handle, nothing);
   }
 

@@ -28,6 +28,8 @@ export type ExpectedReply = {
       readonly prevLogIndex: LogIndex;
       readonly round: number;
       readonly matchIndex: LogIndex;
+      /** What a follower may acknowledge instead, if it is far behind with applying. */
+      readonly heldBackIndex?: LogIndex;
       readonly conflictTerm: Term | null;
       /** The highest index that the conflict hint may have. */
       readonly conflictIndexMax: LogIndex;
@@ -173,7 +175,7 @@ function isAsReply(
     message.success === answer.success &&
     message.prevLogIndex === answer.prevLogIndex &&
     message.round === answer.round &&
-    message.matchIndex === answer.matchIndex &&
+    [answer.matchIndex, answer.heldBackIndex].includes(message.matchIndex) &&
     message.conflictTerm === answer.conflictTerm &&
     message.conflictIndex <= answer.conflictIndexMax
   );

@@ -11,6 +11,7 @@ import { checkLeaderCommits } from "./commit-rules.ts";
 import type { ExpectedReply } from "./expected-replies.ts";
 import type { Step, StepBegun, StepWorld, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
+import { UNAPPLIED_MAX_BYTES } from "../../../raft/index.ts";
 
 /** Whether `from` is the leader that this server follows from now on (Raft §5.2). */
 export function followsSender(
@@ -28,6 +29,7 @@ export function expectedReply(
   from: NodeId,
   request: AppendEntries,
   termAt: TermAt,
+  unappliedBytes = 0,
 ): ExpectedReply | null {
   const { before, termNamed } = step;
   const { prevLogIndex, round, entries } = request;
@@ -50,7 +52,9 @@ export function expectedReply(
       ? Math.min(prevLogIndex, before.durableIndex)
       : prevLogIndex + entries.length;
   const ends = { conflictTerm: null, conflictIndexMax: 0 };
-  return { ...answer, ...ends, term, success: true, matchIndex, isOwed: false };
+  const isBehind = unappliedBytes > UNAPPLIED_MAX_BYTES;
+  const held = isBehind ? { heldBackIndex: Math.min(matchIndex, before.lastApplied) } : {};
+  return { ...answer, ...ends, ...held, term, success: true, matchIndex, isOwed: false };
 }
 
 /**

@@ -299,7 +299,13 @@ export class StepMonitor {
       case "PreVote":
         return expectedPreVote(begun, from, message, this.#silentTicks);
       case "AppendEntries":
-        return expectedReply(begun, from, message, this.#termAt);
+        return expectedReply(
+          begun,
+          from,
+          message,
+          this.#termAt,
+          this.#core.bytesAfter(begun.before.lastApplied + 1),
+        );
       case "InstallSnapshot":
         return expectedChunkReply(begun, from, message);
       default:
