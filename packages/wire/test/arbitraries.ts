@@ -559,9 +559,10 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
   ReadLog: message("ReadLog", { requestId: integer, lastIndex: orNull(integer), count: integer }),
   ReadLogReply: message("ReadLogReply", {
     requestId: integer,
-    entries: fc.array(record({ index: integer, term: integer, kind: name, text: prose }), {
-      maxLength: 3,
-    }),
+    entries: fc.array(
+      record({ index: integer, term: integer, kind: name, text: prose, outcome: name }),
+      few,
+    ),
   }),
   ReadTrace: message("ReadTrace", {
     requestId: integer,

@@ -589,7 +589,7 @@ export class RaftDriver<Result> {
   #observe(view: RaftView): void {
     const before = this.#lastView;
     this.#lastView = view;
-    const ledTerm = view.role === "leader" ? view.currentTerm : null;
+    const ledTerm = view.role === "leader" && view.leaderId !== null ? view.currentTerm : null;
     this.#proposals.noteLeadership(ledTerm, this.#tickCount);
     this.#changes.noteLeadership(ledTerm, this.#tickCount);
     this.#snapshots.observe(view);

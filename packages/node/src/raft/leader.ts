@@ -6,14 +6,16 @@ import type { Progress } from "./progress.ts";
 import { hasQuorum, quorumReached } from "./quorum.ts";
 import { entrySizeBytes } from "./raft-log.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
-import { becomeFollower } from "./raft-state.ts";
+import { abortReads, becomeFollower } from "./raft-state.ts";
 import { confirmReads, tickWaitingReads } from "./read-index.ts";
 import { sendHeartbeat } from "./replication.ts";
 
 /** One tick of a leader: the quorum check, timeouts and heartbeats. */
 export function tickLeader(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) progress.silentTicks += 1;
-  if (!hearsQuorum(state, leader)) {
+  if (isCutOff(state)) {
+    abortReads(state);
+  } else if (!hearsQuorum(state, leader)) {
     state.observer?.changes("quorumSilent");
     becomeFollower(state, null);
     return;
@@ -37,6 +39,16 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
       sendHeartbeat(state, leader, progress);
     }
   }
+}
+
+/**
+ * Whether this is a leader that hears no majority, and stays in office as in the paper. Its clients are
+ * told that there is no leader. With lease reads it steps down, because its voters are bound to it.
+ */
+export function isCutOff(state: RaftState): boolean {
+  const { leader, config, revision } = state;
+  if (config.plainElections !== true || config.leaseReads || revision < 3) return false;
+  return leader !== null && !hearsQuorum(state, leader);
 }
 
 /**

@@ -30,7 +30,7 @@ export interface RaftConfig {
   readonly leaseReads: boolean;
   /**
    * Elections as in Figure 2 of the paper: no pre-votes, a failure is noticed by silence alone, and
-   * any voter's later term deposes the leader. As safe, but a voter that was cut off causes an
+   * only a voter's later term deposes the leader. As safe, but a voter that was cut off causes an
    * election when it returns.
    */
   readonly plainElections?: boolean;

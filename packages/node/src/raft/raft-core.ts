@@ -25,7 +25,13 @@ import {
   withdraw,
 } from "./election.ts";
 import { acknowledgeChunk, compactLog, installSnapshot, wouldCompact } from "./install-snapshot.ts";
-import { advanceCommitIndex, excuseFollower, loseFollower, tickLeader } from "./leader.ts";
+import {
+  advanceCommitIndex,
+  excuseFollower,
+  isCutOff,
+  loseFollower,
+  tickLeader,
+} from "./leader.ts";
 import type { TransferResult } from "./leadership-transfer.ts";
 import { startTransfer } from "./leadership-transfer.ts";
 import type { ChangeOptions, ChangeResult, ConfigurationTarget } from "./membership.ts";
@@ -188,6 +194,7 @@ export class RaftCore implements LiveView {
    * committed.
    */
   propose(data: Uint8Array): ProposeResult {
+    if (isCutOff(this.#state)) return { kind: "notLeader", leaderId: null };
     const state = this.#state;
     const { leader } = state;
     if (leader === null) return { kind: "notLeader", leaderId: state.leaderId };
@@ -390,7 +397,7 @@ export class RaftCore implements LiveView {
       role: state.role,
       currentTerm: state.currentTerm,
       votedFor: state.votedFor,
-      leaderId: state.leaderId,
+      leaderId: isCutOff(state) ? null : state.leaderId,
       commitIndex: state.commitIndex,
       lastApplied: state.lastApplied,
       firstLogIndex: log.firstIndex,

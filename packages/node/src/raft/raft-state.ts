@@ -77,8 +77,8 @@ export class RaftState {
   readonly outbox: Outbox = new Outbox();
   readonly persistence: Persistence;
   observer: Observer | null = null;
-  /** The version of the core's decisions. It is 1 only in the replay of a trace from 0.3 or before. */
-  readonly revision: 1 | 2 = 2;
+  /** The version of the core's decisions. Replays of traces have 1 for 0.3 or before, and 2 for 0.4. */
+  readonly revision: 1 | 2 | 3 = 3;
 
   // Persistent state on all servers.
   currentTerm: Term;

@@ -12,6 +12,8 @@ import { LatencyWindow } from "../reports/latency-window.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
 import type { MemberParts } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
+import { EntryOutcomes } from "../reports/entry-outcomes.ts";
 
 type Result = ClientReply | Refusal;
 
@@ -31,7 +33,8 @@ const NOT_EXPIRED = {
 } as const;
 
 /** Serves the requests that inspect this node or inject a fault into it. */
-export class LabRequests implements DriverObserver {
+export class LabRequests implements DriverObserver<KvResult> {
+  readonly #outcomes = new EntryOutcomes();
   readonly #node: MemberParts;
   readonly #trace: NodeTrace | null;
   /** Sync latencies: one window for each measurement in progress. */
@@ -40,6 +43,10 @@ export class LabRequests implements DriverObserver {
   constructor(node: MemberParts, trace: NodeTrace | null) {
     this.#trace = trace;
     this.#node = node;
+  }
+
+  onApplied({ index }: { readonly index: number }, result: KvResult | null): void {
+    if (result !== null) this.#outcomes.add(index, result);
   }
 
   onPersisted(_batch: unknown, durationMs: number): void {
@@ -69,7 +76,8 @@ export class LabRequests implements DriverObserver {
       const entry = driver.entryAt(last - entries.length);
       if (entry === null) break;
       bytes += entry.data.length;
-      entries.push(describeEntry(entry));
+      const outcome = this.#outcomes.at(entry.index);
+      entries.push({ ...describeEntry(entry), ...(outcome === undefined ? {} : { outcome }) });
     }
     return { type: "ReadLogReply", requestId, entries: entries.reverse() };
   }

@@ -51,7 +51,7 @@ export class RecoveryDesk {
     if (seal !== null) return { phase: "sealing", log: seal.log, connected: [], plan: seal.plan };
     const status = this.#node.status();
     return {
-      phase: status.retired ? "retired" : status.role === "leader" ? "leader" : "member",
+      phase: status.retired ? "retired" : status.leaderId === status.nodeId ? "leader" : "member",
       log: this.#logOf(status),
       connected: status.peers.filter(({ connected }) => connected).map(({ id }) => id),
       plan: this.#sealing?.store.recoveredBy() ?? null,

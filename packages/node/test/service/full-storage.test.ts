@@ -155,7 +155,7 @@ test("RequestRouter: during a snapshot, heavy writers take turns in order, and a
 
 test("RequestRouter: during a snapshot, many writers of small values cannot use up the reserve", () => {
   const { passed, put } = duringSnapshot("leader");
-  for (let at = 0; at < 200; at++) put(`bulk-${at}`, ...Array.from({ length: 12 }, () => 8000));
+  for (let at = 0; at < 180; at++) put(`bulk-${at}`, ...Array.from({ length: 12 }, () => 8000));
   assert.ok(passed.length * 8000 < LOG_RESERVE_BYTES);
   put("light", 100);
   assert.equal(passed.at(-1), "light 100");

@@ -65,6 +65,11 @@ const ENTRY = t.map("described entry", {
   kind: t.shortName,
   /** For example `put a=1`. Long keys and values are truncated. */
   text: t.text,
+  /**
+   * What applying a command did on this node: `applied`, `duplicate` (a retry, which was skipped),
+   * `refused`, or `mixed` for a batch. Absent if it is not applied yet, or too old.
+   */
+  outcome: t.optional(t.shortName),
 });
 
 /** Requests descriptions of entries in the node's own log, committed or not. */

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { Deployment } from "../../../sim/src/applications/deployment.ts";
+import { type Scene, test } from "./scene.ts";
+
+async function plainCluster(scene: Scene, hosts: string[], leaseReads = false) {
+  const cluster = new Deployment(scene, { name: "main", hosts });
+  for (const node of cluster.servers) {
+    const raft = { ...node.settings.raft, plainElections: true, leaseReads };
+    node.settings = { ...node.settings, raft };
+  }
+  await scene.start(cluster);
+  const old = cluster.leader ?? assert.fail("no leader");
+  const { client } = scene.program("user", { endpoints: [old.address] });
+  await scene.until(client.put("x", "1"));
+  const others = cluster.servers.filter((node) => node !== old);
+  return { cluster, old, client, others };
+}
+
+test("plain elections: a partition has two leaders, and the old one's clients move to the new one", async (scene) => {
+  const { cluster, old, client, others } = await plainCluster(scene, [
+    "n1",
+    "n2",
+    "n3",
+    "n4",
+    "n5",
+  ]);
+  const [ally = "", ...majority] = others.map(({ id }) => id);
+  const heals = [scene.cut(old.id, majority), scene.cut(ally, majority)];
+  await scene.until(client.put("x", "2"));
+  await scene.runFor(5000);
+  assert.equal(cluster.servers.filter(({ isLeader }) => isLeader).length, 2);
+  for (const id of [old.id, ally]) {
+    const late = scene.program(`at-${id}`, { endpoints: [`${id}:7001`] }).client;
+    assert.equal((await scene.until(late.get("x"))).found?.text(), "2");
+    await scene.until(late.put("y", id));
+  }
+  await assert.rejects(scene.until(client.get("x", { endpoint: old.address })), {
+    code: "noLeader",
+  });
+  for (const heal of heals) heal();
+  assert.ok(await scene.runUntil(() => !old.isLeader, 10_000));
+});
+
+for (const leaseReads of [false, true]) {
+  test(`plain elections: a leader without a majority refuses writes, ${leaseReads ? "and with lease reads steps down" : "but stays in office"}`, async (scene) => {
+    const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"], leaseReads);
+    for (const node of others) node.crash();
+    await scene.runFor(1000);
+    assert.equal(old.isLeader, !leaseReads);
+    const refusal = { code: "noLeader", outcome: "notApplied" };
+    await assert.rejects(scene.until(client.put("x", "2")), refusal);
+    for (const node of others) node.start();
+    await scene.until(client.put("x", "3"));
+  });
+}
+
+test("described entries: a write is applied, its retry is a duplicate, and a failed condition is refused", async (scene) => {
+  const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"]);
+  scene.streams.block(old.id, "user");
+  const put = client.put("z", "1");
+  await scene.runFor(100);
+  old.crash();
+  await scene.until(put);
+  await scene.until(client.put("z", "2", { ifRevision: 0 }).catch(() => undefined));
+  await scene.runFor(100);
+  const entries = await scene.until(client.inspect(others[0]?.address ?? "").log(20));
+  assert.deepEqual(
+    entries.filter(({ text }) => text.startsWith("put z")).map(({ outcome }) => outcome),
+    ["applied", "duplicate", "refused"],
+  );
+});
