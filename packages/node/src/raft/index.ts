@@ -34,3 +34,4 @@ export type { CoreImage } from "./core-image.ts";
 export type { ExpiryResult } from "./election.ts";
 export { TRAILING_MAX_BYTES } from "./install-snapshot.ts";
 export { UNAPPLIED_MAX_BYTES } from "./append-entries.ts";
+export { entrySizeBytes } from "./raft-log.ts";

@@ -11,7 +11,7 @@ import { checkLeaderCommits } from "./commit-rules.ts";
 import type { ExpectedReply } from "./expected-replies.ts";
 import type { Step, StepBegun, StepWorld, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
-import { UNAPPLIED_MAX_BYTES } from "../../../raft/index.ts";
+import { entrySizeBytes, UNAPPLIED_MAX_BYTES } from "../../../raft/index.ts";
 
 /** Whether `from` is the leader that this server follows from now on (Raft §5.2). */
 export function followsSender(
@@ -52,7 +52,8 @@ export function expectedReply(
       ? Math.min(prevLogIndex, before.durableIndex)
       : prevLogIndex + entries.length;
   const ends = { conflictTerm: null, conflictIndexMax: 0 };
-  const isBehind = unappliedBytes > UNAPPLIED_MAX_BYTES;
+  const bytes = entries.reduce((sum, entry) => sum + entrySizeBytes(entry), unappliedBytes);
+  const isBehind = bytes > UNAPPLIED_MAX_BYTES;
   const held = isBehind ? { heldBackIndex: Math.min(matchIndex, before.lastApplied) } : {};
   return { ...answer, ...ends, ...held, term, success: true, matchIndex, isOwed: false };
 }
