@@ -13,7 +13,8 @@ import { sendHeartbeat } from "./replication.ts";
 /** One tick of a leader: the quorum check, timeouts and heartbeats. */
 export function tickLeader(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) progress.silentTicks += 1;
-  if (isCutOff(state)) {
+  const lacksMajority = isCutOff(state);
+  if (lacksMajority) {
     abortReads(state);
   } else if (!hearsQuorum(state, leader)) {
     state.observer?.changes("quorumSilent");
@@ -35,6 +36,8 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   }
   for (const progress of leader.progress.values()) {
     progress.confirmedLastReads = false;
+    // If only their replies are lost, heartbeats would keep the others from electing a leader.
+    if (lacksMajority && !progress.wasHeardWithin(state.config.electionTicks)) continue;
     if (isHeartbeatDue || needsUpdate(state, leader, progress)) {
       sendHeartbeat(state, leader, progress);
     }
