@@ -1,6 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import { TRACE_VERSION } from "@quorate/wire/trace";
 import { parseShallowJson } from "@quorate/wire/text";
+import { DetailedEvents } from "./detailed-events.ts";
 import { RetainedEvents } from "./retained-events.ts";
 import type { NodeRecord, Span, TraceEvent, Traces } from "./trace-event.ts";
 import { nodeIdOf, type TraceLine } from "./trace-page.ts";
@@ -16,6 +17,12 @@ const NODES_MAX = 64;
 export class ClusterTraces implements Traces {
   readonly problems: Map<NodeId, string> = new Map();
   readonly #nodes = new Map<NodeId, FollowedNode>();
+  readonly #eventsMax: number;
+
+  /** @param eventsMax - how many `events` each record keeps. They make reading much slower. */
+  constructor(eventsMax = 0) {
+    this.#eventsMax = eventsMax;
+  }
 
   get records(): readonly NodeRecord[] {
     return [...this.#nodes.values()].sort((one, other) => (one.nodeId < other.nodeId ? -1 : 1));
@@ -59,7 +66,7 @@ export class ClusterTraces implements Traces {
   }
 
   #nodeOf(nodeId: NodeId): FollowedNode {
-    const node = this.#nodes.get(nodeId) ?? new FollowedNode(nodeId);
+    const node = this.#nodes.get(nodeId) ?? new FollowedNode(nodeId, this.#eventsMax);
     this.#nodes.delete(nodeId);
     this.#nodes.set(nodeId, node);
     for (const oldest of [...this.#nodes.keys()].slice(0, -NODES_MAX)) {
@@ -75,10 +82,16 @@ class FollowedNode implements NodeRecord {
   spans: readonly Span[] = [];
   aheadMs: number | null = null;
   readonly #events = new RetainedEvents();
+  readonly #detailed: DetailedEvents | null;
   #reader: TraceReader | null = null;
 
-  constructor(nodeId: NodeId) {
+  constructor(nodeId: NodeId, eventsMax: number) {
     this.nodeId = nodeId;
+    this.#detailed = eventsMax === 0 ? null : new DetailedEvents(eventsMax);
+  }
+
+  get events(): readonly TraceEvent[] {
+    return this.#detailed?.events ?? [];
   }
 
   get elections(): readonly TraceEvent[] {
@@ -102,7 +115,7 @@ class FollowedNode implements NodeRecord {
   /** Returns false if the rows continue a page that could not be read. */
   read({ checkpoint, rows }: TraceLine): boolean {
     if (checkpoint !== undefined) {
-      this.#reader = new TraceReader(this.nodeId, checkpoint, this.#events);
+      this.#reader = new TraceReader(this.nodeId, checkpoint, this.#events, this.#detailed);
       this.spans = [...this.spans.slice(-SPANS_MAX), this.#reader.span];
     }
     this.#reader?.read(rows);

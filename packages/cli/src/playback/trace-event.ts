@@ -1,5 +1,6 @@
 import type { AppendEntries, Configuration, NodeId, RaftMessage } from "@quorate/wire";
 import type { NodeSnapshot } from "./episode.ts";
+import type { NodeDetail } from "./node-detail.ts";
 
 /** An AppendEntries without its entries. */
 export interface Append extends Omit<AppendEntries, "entries"> {
@@ -40,6 +41,11 @@ export type Fact =
       /** Null in the traces of earlier releases. */
       readonly isClientWrite: boolean | null;
     }
+  /** The trace begins, with a new process or after a gap. */
+  | { readonly kind: "start" }
+  | { readonly kind: "snapshot"; readonly index: number; readonly from: NodeId | null }
+  | { readonly kind: "read" }
+  | { readonly kind: "readDone"; readonly isConfirmed: boolean }
   | { readonly kind: "persisted"; readonly index: number }
   /** `holders`: on a leader, the voters that are known to have stored up to each index. */
   | {
@@ -60,6 +66,11 @@ export interface TraceEvent<Shown extends Fact = Fact> {
   readonly before: NodeSnapshot;
   readonly after: NodeSnapshot;
   readonly configuration: Configuration;
+  /** Only in a {@link NodeRecord}'s `events`, and only while the replay agrees with the trace. */
+  readonly detail?: NodeDetail | undefined;
+  readonly detailBefore?: NodeDetail | undefined;
+  /** In the same events: the last message of this type that went the same way in this term. */
+  readonly previous?: Message | undefined;
   /** The old leader was still heard from an election timeout later. */
   isOutlived?: true;
 }
@@ -79,6 +90,8 @@ export interface NodeRecord {
   readonly nodeId: NodeId;
   readonly elections: readonly TraceEvent[];
   readonly writes: readonly TraceEvent[];
+  /** All of its latest events, even heartbeats. Empty unless they were asked for. */
+  readonly events: readonly TraceEvent[];
   readonly spans: readonly Span[];
   /** How far its clock is ahead of the reader's, if that is large enough to be certain; else 0. */
   readonly skewMs: number;

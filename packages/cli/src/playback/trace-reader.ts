@@ -5,9 +5,10 @@ import {
   hasQuorum,
   type SavedCheckpoint,
 } from "@quorate/node/playback";
-import type { NodeId, RaftMessage } from "@quorate/wire";
+import type { InstallSnapshot, NodeId, RaftMessage } from "@quorate/wire";
 import { isEffect, type Row } from "@quorate/wire/trace";
 import type { TurnInTerm } from "./decision-wording.ts";
+import type { DetailedEvents } from "./detailed-events.ts";
 import type { NodeSnapshot } from "./episode.ts";
 import { listed } from "../output/listed.ts";
 import { type Decisions, NodeReplay } from "./node-replay.ts";
@@ -26,18 +27,12 @@ const WAITING_MAX = 256;
 
 const DEFAULT_TICK_MS = 10;
 
-/** Chooses the events that it needs, and receives them. */
-export type EventSink = Pick<
-  RetainedEvents,
-  "restart" | "electionOf" | "addToElection" | "advancesWrites" | "addToWrites"
-> &
-  Partial<Pick<RetainedEvents, "settle" | "markOutlived">>;
-
 /** Turns one unbroken part of a node's trace into events. */
 export class TraceReader {
   readonly span: Span;
   readonly #node: NodeReplay;
-  readonly #events: EventSink;
+  readonly #events: RetainedEvents;
+  readonly #detailed: DetailedEvents | null;
   readonly #clock = new TraceClock();
   readonly #downPeers = new Set<NodeId>();
   /** The reasons for refusals whose replies the trace has not shown yet. */
@@ -51,9 +46,15 @@ export class TraceReader {
   /** The last term whose first commit was noted. */
   #committedTerm: number;
 
-  constructor(nodeId: NodeId, checkpoint: SavedCheckpoint, events: EventSink) {
+  constructor(
+    nodeId: NodeId,
+    checkpoint: SavedCheckpoint,
+    events: RetainedEvents,
+    detailed: DetailedEvents | null,
+  ) {
     const node = new NodeReplay(nodeId, checkpoint, (stateIfWrong) => {
-      events.settle?.(stateIfWrong);
+      events.settle(stateIfWrong);
+      detailed?.settle(stateIfWrong);
       if (stateIfWrong !== null) this.#refusals = [];
     });
     const { role, term, commitIndex, lastIndex } = node.state;
@@ -62,6 +63,7 @@ export class TraceReader {
     this.span = { isSlow, fromTerm: term, toTerm: term, fromMs: null, toMs: 0 };
     this.#node = node;
     this.#events = events;
+    this.#detailed = detailed;
     this.#before = node.state;
     this.#durableSequence = whole(nextSequence) - (inFlight === null ? 1 : 2);
     this.#committedTerm = node.has(commitIndex, term) ? term : 0;
@@ -78,16 +80,22 @@ export class TraceReader {
     if (this.#clock.nowMs === null && firstTime !== undefined) {
       this.#clock.set(timeOf(firstTime), false);
       this.span.fromMs = this.#clock.nowMs;
+      this.#note({ kind: "start" });
     }
     for (let at = 0; at < rows.length;) {
       const row = rows[at] ?? [];
       const first = (at += 1);
       while (isEffect(rows[at]?.[0])) at += 1;
-      if (row[0] === "time") this.#clock.set(timeOf(row[1]), rows[at]?.[0] === "tick");
+      if (row[0] === "time") this.#readTime(row, rows[at]?.[0] === "tick");
       else this.#readInput(row, rows.slice(first, at));
     }
     this.span.toTerm = this.#node.state.term;
     this.span.toMs = this.#clock.nowMs ?? 0;
+  }
+
+  #readTime([, atMs, to, ...chunk]: Row, isBeforeTick: boolean): void {
+    this.#clock.set(timeOf(atMs), isBeforeTick && to === undefined);
+    if (to !== undefined) this.#send(["send", to, 0, ...chunk]);
   }
 
   #readInput(row: Row, effects: readonly Row[]): void {
@@ -106,6 +114,7 @@ export class TraceReader {
       this.#turn(turn, decisions.turns[at + 1]?.before);
     }
     if (kind === "persisted") this.#persisted(whole(first), durableIndex);
+    if (kind === "readIndex") this.#note({ kind: "read" });
     this.#readEffects(row, effects);
   }
 
@@ -113,7 +122,22 @@ export class TraceReader {
     for (const effect of effects) {
       if (effect[0] === "send") this.#send(effect);
       else if (effect[0] === "apply") this.#apply(effect);
-      else if (effect[0] === "result" && row[0] === "propose") this.#propose(row, effect);
+      else if (effect[0] === "result") this.#readResult(row, effect);
+      else if (effect[0] === "reads") {
+        this.#note({ kind: "readDone", isConfirmed: effect[2] !== null });
+      }
+    }
+  }
+
+  #readResult(row: Row, result: Row): void {
+    const [kind, first] = row;
+    if (kind === "propose") {
+      this.#propose(row, result);
+    } else if (kind === "snapshotTaken" && result[1] !== "null") {
+      this.#note({ kind: "snapshot", index: whole(first), from: null });
+    } else if (kind === "snapshotReceived" && result[1] === "true") {
+      const index = (checkedMessage(row.slice(2)) as InstallSnapshot).lastIncludedIndex;
+      this.#note({ kind: "snapshot", index: whole(index), from: nodeIdOf(first) });
     }
   }
 
@@ -121,7 +145,7 @@ export class TraceReader {
     const { state, electionTicks } = this.#node;
     const clock = this.#clock;
     if (state.role === "leader" || this.#heardTerm === state.term) {
-      this.#events.markOutlived?.(state.term, (clock.nowMs ?? 0) - electionTicks * clock.tickMs);
+      this.#events.markOutlived(state.term, (clock.nowMs ?? 0) - electionTicks * clock.tickMs);
     }
     this.#heardTerm = null;
     clock.tick();
@@ -176,7 +200,7 @@ export class TraceReader {
     const isNewTerm = this.#before.term < after.term;
     const electionTerm = events.electionOf(fact, this.#node);
     const isWrite = events.advancesWrites(fact, this.#node);
-    if (electionTerm === null && !isWrite && !isNewTerm) return;
+    if (electionTerm === null && !isWrite && !isNewTerm) return this.#note(fact, after);
     const event = this.#event(fact, after.term, after);
     if (isWrite) events.addToWrites(event);
     if (electionTerm !== null || isNewTerm) {
@@ -223,6 +247,11 @@ export class TraceReader {
     this.#turn({ turn: "committed", term, sentence });
   }
 
+  /** For a fact that no episode needs. */
+  #note(fact: Fact, after = this.#node.state): void {
+    if (this.#detailed !== null) this.#event(fact, after.term, after);
+  }
+
   #write(fact: Fact): void {
     const { state } = this.#node;
     this.#events.addToWrites(this.#event(fact, state.term, state));
@@ -235,8 +264,11 @@ export class TraceReader {
   #event(fact: Fact, term: number, after: NodeSnapshot): TraceEvent {
     const before = this.#before;
     this.#before = after;
-    const { id: nodeId, configuration } = this.#node;
-    return { nodeId, atMs: this.#clock.nowMs ?? 0, term, fact, before, after, configuration };
+    const { id: nodeId, configuration, core } = this.#node;
+    const { nowMs } = this.#clock;
+    const event = { nodeId, atMs: nowMs ?? 0, term, fact, before, after, configuration };
+    if (nowMs !== null) this.#detailed?.add(event, core);
+    return event;
   }
 }
 

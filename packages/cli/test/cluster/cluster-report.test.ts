@@ -342,7 +342,7 @@ test("report: a leader that is cut off leads nobody, before anybody else does", 
   ]);
   assert.deepEqual([report.health, report.leader], ["noLeader", null]);
   assert.deepEqual(report.reasons, [
-    "n2 and n3 follow a leader that is gone",
+    "n2 and n3 follow a leader that is cut off",
     "Partitioned: {n1} | {n2 n3}",
   ]);
 });

@@ -8,6 +8,8 @@ import { startPlayback } from "../../src/dash/controls/playback.ts";
 import { TABS, type UiState } from "../../src/dash/controls/ui-state.ts";
 import { Canvas } from "../../src/dash/diagram/canvas.ts";
 import { piecesOf } from "../../src/dash/picture/svg.ts";
+import { momentOf } from "../../src/dash/live/moment.ts";
+import { outsideOf } from "../../src/dash/live/outside.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
 import { graphemesOf, isNarrow } from "../../src/dash/text/format.ts";
@@ -99,7 +101,13 @@ function screensWith(text: string): ScreenModel[] {
   return [
     ...views.map((ui) => ({ ...model, ui: { ...typed, ...ui } })),
     { ...model, narration: { passages: [{ kind: "text", text }], prompt: "", isSimulated: false } },
-    { ...model, activity: { events: [], entryAt: () => entry, problem: text } },
+    {
+      ...model,
+      moment: momentOf(
+        { events: [], entryAt: () => entry, problem: text },
+        outsideOf(model.view, null),
+      ),
+    },
   ];
 }
 

@@ -3,10 +3,7 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
-import { describeEntry } from "../../../node/src/reports/entry-text.ts";
 import { LiveTraces } from "../../src/dash/live/live-traces.ts";
-import { movingScene } from "../../src/dash/live/moving-scene.ts";
-import { sentenceOf } from "../../src/dash/live/sentence.ts";
 import { Guide } from "../../src/dash/narration/guide.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { paintedWidthOf } from "../../src/dash/text/format.ts";
@@ -18,7 +15,7 @@ import { addressOf, NOON, statusOf } from "./synthetic.ts";
 class Watched {
   readonly real: TracedCluster;
   readonly traces = new LiveTraces(
-    (address) => this.#inspect(`n${address.at(-1)}`),
+    (address) => this.real.inspect(`n${address.at(-1)}`),
     () => this.real.nowMs,
   );
   readonly dash = driven({
@@ -67,11 +64,11 @@ class Watched {
       traces.poll(dash.cluster.state);
       await setImmediate();
     }
-    const { view, activity } = dash.press();
-    assert.equal(activity?.problem, null);
-    const { messages } = movingScene(view, activity, null);
+    const { scene, sentence, problem } = dash.press().moment ?? assert.fail("no live view");
+    assert.equal(problem, null);
+    const { messages, nodes } = scene;
     const labels = [...new Set(messages.map(({ label }) => label))];
-    return { sentence: sentenceOf(view, activity), messages, labels, screen: dash.screen() };
+    return { sentence, nodes, messages, labels, screen: dash.screen() };
   }
 
   #statusOf(id: NodeId): Partial<NodeStatus> {
@@ -92,18 +89,6 @@ class Watched {
         view.role === "leader" ? null : view.electionTicksLeft / view.electionTimeoutTicks,
     };
   }
-
-  #inspect(id: NodeId): ReturnType<ConstructorParameters<typeof LiveTraces>[0]> {
-    const { cluster, traces } = this.real;
-    const entries = cluster.logTerms(id).flatMap((_, at) => cluster.core(id).entryAt(at + 1) ?? []);
-    return {
-      trace: (after) =>
-        Promise.resolve(
-          traces.get(id)?.page(after?.bootId ?? null, after?.position ?? 0) ?? assert.fail(),
-        ),
-      log: () => Promise.resolve(entries.map(describeEntry)),
-    };
-  }
 }
 
 test("live view: an election goes from the timers to the counted votes", async () => {
@@ -117,7 +102,7 @@ test("live view: an election goes from the timers to the counted votes", async (
   const asking = await watched.pass(300);
   assert.deepEqual(asking.labels, ["RequestVote"]);
   assert.match(asking.screen, /■□□ 1 vote, needs 3/u);
-  assert.deepEqual((await watched.pass(500)).labels, ["vote"]);
+  assert.deepEqual((await watched.pass(500)).labels, ["vote granted"]);
   const won = await watched.pass(500);
   assert.match(won.screen, /5 votes: majority/u);
   assert.equal(
@@ -131,17 +116,20 @@ test("live view: an entry goes from the client to a majority, and is applied", a
   watched.put("n1", "1");
   const steps = [];
   for (const ms of [300, 500, 500, 500]) {
-    const { labels, screen } = await watched.pass(ms);
-    const cells = [/log ·\(x=1\)/gu, /log ·\[x=1✓\]/gu].map(
-      (cell) => [...screen.matchAll(cell)].length,
+    const { labels, nodes } = await watched.pass(ms);
+    const copies = nodes.flatMap(
+      ({ workings }) => workings?.log.find(({ name }) => name === "x=1") ?? [],
+    );
+    const cells = ["stored", "applied"].map(
+      (wanted) => copies.filter(({ stage }) => stage === wanted).length,
     );
     steps.push([...labels, ...cells]);
   }
   assert.deepEqual(steps, [
     ["x=1", "AppendEntries x=1", 1, 0],
-    ["x=1", "stored", 5, 0],
-    ["done", "commit x=1", 4, 1],
-    ["done", "ok", 0, 5],
+    ["x=1", "stored up to 2", 5, 0],
+    ["reply ready", "commit x=1", 4, 1],
+    ["reply ready", "ok", 0, 5],
   ]);
 });
 
@@ -149,7 +137,10 @@ test("live view: the tour's three things to try end as it promises", async () =>
   const watched = await Watched.led();
   watched.kill("n2");
   watched.put("n1", "1");
-  assert.match((await watched.pass(2000)).sentence, /n3, n4 and n5 store it; a majority has it/u);
+  assert.match(
+    (await watched.pass(2000)).sentence,
+    /n3, n4 and n5 hear of the commit and apply it/u,
+  );
   watched.kill("n3");
   watched.timeOut("n4");
   await watched.pass(250);
@@ -182,11 +173,11 @@ test("live view: a deposed leader's write is never shown as committed", async ()
   const watched = await Watched.led();
   watched.real.drops = ({ term }) => term === 1;
   watched.put("n1", "1");
-  assert.match((await watched.pass(1500)).sentence, /waits until it knows of 3 copies/u);
+  assert.match((await watched.pass(1500)).sentence, /knows of 1 of the 3 copies/u);
   watched.timeOut("n2");
-  const { sentence, screen } = await watched.pass(3000);
-  assert.match(sentence, /^n1 drops its uncommitted entries/u);
-  assert.doesNotMatch(screen, /x=1/u);
+  const { sentence, nodes } = await watched.pass(3000);
+  assert.match(sentence, /^n1 drops entry 2 \(with x=1\): never committed/u);
+  assert.doesNotMatch(JSON.stringify(nodes), /x=1/u);
 });
 
 test("live view: in random runs, every arrow was sent, and every screen fits", async () => {
@@ -225,7 +216,7 @@ test("live view: an ordinary cluster gets no requests and no extra frames", () =
   dashboard.onChange(() => asked.push("a frame"));
   traces.poll(dashboard.cluster);
   dashboard.animate(100, traces.isFollowing);
-  assert.deepEqual([asked, press().activity], [[], null]);
+  assert.deepEqual([asked, press().moment], [[], null]);
 });
 
 test("live view: the keys change the tour's cluster only once it is handed over", () => {

@@ -1,7 +1,11 @@
-import type { NodeId, RaftMessage } from "@quorate/wire";
+import assert from "node:assert/strict";
+import type { DescribedEntry, NodeId, RaftMessage } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RaftCore, RaftView } from "../../../node/src/raft/index.ts";
 import { Cluster, type Posted } from "../../../node/src/sim/stepped/cluster.ts";
+import { EntryOutcomes } from "../../../node/src/reports/entry-outcomes.ts";
+import { describeEntry } from "../../../node/src/reports/entry-text.ts";
+import type { Inspector } from "../../src/dash/live/trace-follower.ts";
 import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
 import { ClusterTraces } from "../../src/playback/cluster-traces.ts";
 
@@ -12,6 +16,7 @@ const PUT = Buffer.from([1, 1, 0, 1, ...Buffer.from("kdata")]);
 /** A message that really arrived, with its recipient's real state just before. */
 export interface Delivery extends Posted {
   readonly view: RaftView;
+  readonly atMs: number;
 }
 
 export interface TracedClusterOptions {
@@ -32,7 +37,7 @@ export class TracedCluster {
   readonly cluster: Cluster;
   readonly random: SeededRandom;
   readonly deliveries: Delivery[] = [];
-  readonly sent: Posted[] = [];
+  readonly sent: (Posted & { readonly atMs: number })[] = [];
   /** Every state that each node has been in. */
   readonly views: Map<NodeId, RaftView[]> = new Map();
   /** The trace of each node's latest process. */
@@ -43,6 +48,7 @@ export class TracedCluster {
   readonly #options: TracedClusterOptions;
   #due: { readonly atMs: number; readonly run: () => void }[] = [];
   readonly #linkFreeMs = new Map<string, number>();
+  readonly #outcomes = new EntryOutcomes();
   readonly #writing = new Set<NodeId>();
 
   constructor(options: TracedClusterOptions) {
@@ -72,6 +78,9 @@ export class TracedCluster {
         return create(...given);
       } as unknown as typeof RaftCore,
     });
+    this.cluster.entryApplied = (_, { index }, result) => {
+      if (result !== null) this.#outcomes.add(index, result);
+    };
     for (const id of ids) this.views.set(id, [this.cluster.view(id)]);
   }
 
@@ -145,6 +154,25 @@ export class TracedCluster {
     return traces;
   }
 
+  /** What the node would reply to a dashboard. */
+  inspect(id: NodeId): Inspector {
+    const log = (): DescribedEntry[] => {
+      const { core, lastApplied } = this.cluster.server(id);
+      return Array.from({ length: core.lastLogIndex }, (_, at) => core.entryAt(at + 1)).flatMap(
+        (entry) => {
+          if (entry === null) return [];
+          const outcome = entry.index <= lastApplied ? this.#outcomes.at(entry.index) : undefined;
+          return [{ ...describeEntry(entry), ...(outcome === undefined ? {} : { outcome }) }];
+        },
+      );
+    };
+    const trace = this.traces.get(id) ?? assert.fail(`${id} has no trace`);
+    return {
+      trace: (after) => Promise.resolve(trace.page(after?.bootId ?? null, after?.position ?? 0)),
+      log: () => Promise.resolve(log()),
+    };
+  }
+
   #after(id: NodeId): void {
     const { cluster } = this;
     this.views.get(id)?.push(cluster.view(id));
@@ -163,14 +191,15 @@ export class TracedCluster {
   #post(from: NodeId, to: NodeId, message: RaftMessage): void {
     const { delayMaxMs = 2, lossRate = 0, slowMs = 1 } = this.#options;
     const posted = { from, to, message };
-    this.sent.push(posted);
+    this.sent.push({ ...posted, atMs: this.nowMs });
+    if (message.type === "InstallSnapshot") this.traces.get(from)?.chunkSent(to, message);
     if (this.random.chance(lossRate) || this.drops(message)) return;
     const freeMs = this.#linkFreeMs.get(from + to) ?? 0;
     const atMs = Math.max(freeMs, this.nowMs + slowMs + this.random.below(delayMaxMs));
     this.#linkFreeMs.set(from + to, atMs);
     const run = (): void => {
       if (this.cluster.isLost(posted)) return;
-      this.deliveries.push({ ...posted, view: this.cluster.view(to) });
+      this.deliveries.push({ ...posted, view: this.cluster.view(to), atMs: this.nowMs });
       this.input(to, (core) => core.receive(from, message));
     };
     this.#due.push({ atMs, run });

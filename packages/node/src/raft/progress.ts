@@ -16,7 +16,7 @@ interface CatchUp {
 
 export interface ProgressImage {
   /** Every public field, including those that this type does not list. */
-  readonly plain: Pick<Progress, "id" | "nextIndex">;
+  readonly plain: Pick<Progress, "id" | "nextIndex" | "ackedRound">;
   readonly inFlight: readonly InFlight[];
 }
 

@@ -435,7 +435,10 @@ export class NodeAssembly implements MemberParts {
   #maintenanceObserver(): DriverObserver<KvResult> {
     return {
       onStep: (before, after) => this.housekeeper.onStep(before, after),
-      onMessageSent: (_to, message) => this.guard.beforeSend(message),
+      onMessageSent: (to, message) => {
+        this.guard.beforeSend(message);
+        if (message.type === "InstallSnapshot") this.#options.trace?.chunkSent(to, message);
+      },
       onMessageReceived: (_from, message) => this.housekeeper.onMessage(message),
       onApplied: (entry, result) => {
         this.housekeeper.onApplied(entry, result);

@@ -1,4 +1,4 @@
-import type { NodeId, TracePage } from "@quorate/wire";
+import type { InstallSnapshot, NodeId, TracePage } from "@quorate/wire";
 import {
   type Cells,
   END,
@@ -8,6 +8,7 @@ import {
   type Row,
   rowsOf,
   TRACE_VERSION,
+  writeMessage,
 } from "@quorate/wire/trace";
 import type { RaftCore } from "../raft/index.ts";
 import { assert } from "../raft/index.ts";
@@ -98,6 +99,15 @@ export class NodeTrace implements TraceSink {
   beforeInput(): void {
     const wallMs = this.#options.wallMs();
     if (wallMs !== this.#lastWallMs) this.#writeTime(wallMs);
+  }
+
+  /**
+   * The driver sends these, so they are no output of the core. They extend a `time` row, because
+   * released readers ignore extra cells but reject a new kind of row.
+   */
+  chunkSent(to: NodeId, message: InstallSnapshot): void {
+    this.cells.push("time", this.#options.wallMs(), to);
+    writeMessage(this.cells, message);
   }
 
   electionSeen(): void {

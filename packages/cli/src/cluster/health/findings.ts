@@ -245,6 +245,13 @@ const REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
   "minority",
 ]);
 
+function missingLeader(followed: readonly NodeReport[]): string {
+  if (followed.some(({ role }) => role === "leader")) return "a leader that is cut off";
+  return followed.some(({ health }) => health === "unreachable" || health === "silent")
+    ? "a leader that does not reply"
+    : "a leader that is gone";
+}
+
 /**
  * Nodes that reply but do not follow the leader. A cut link that causes this is listed separately.
  */
@@ -261,13 +268,8 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[]
   );
   const lost = open.filter(isLost);
   const follows = late.length === 1 ? "follows" : "follow";
-  const isGone = late.every(({ leaderId }) =>
-    nodes.every(
-      ({ id, health }) => id !== leaderId || (health !== "unreachable" && health !== "silent"),
-    ),
-  );
-  const missingLeader = isGone ? "a leader that is gone" : "a leader that does not reply";
-  const whom = leader === null ? missingLeader : `a leader other than ${leader.id}`;
+  const followed = nodes.filter(({ id }) => late.some(({ leaderId }) => leaderId === id));
+  const whom = leader === null ? missingLeader(followed) : `a leader other than ${leader.id}`;
   return [
     ...(lost.length === 0
       ? []

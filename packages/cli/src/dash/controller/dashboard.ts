@@ -134,12 +134,15 @@ export class Dashboard {
   model(): ScreenModel {
     const { cluster, atMs } = this.#shown();
     const view = selectView(cluster, atMs);
+    const selected =
+      view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null;
+    const focus = this.#options.hasKeys ? selected : null;
     return {
       view,
       ui: this.#ui,
-      selected: view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null,
+      selected,
       lookups: this.#lookups,
-      activity: this.#options.traces?.at(atMs) ?? null,
+      moment: this.#options.traces?.at(view, focus?.id ?? null) ?? null,
       caption: this.#options.guide?.caption ?? null,
       narration: this.#options.narration ?? null,
       position: `${this.#past.indexAt(atMs) + 1}/${this.#past.moments.length}`,

@@ -13,7 +13,12 @@ export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
     links: rows.flatMap((from) =>
       rows.flatMap((to) => (from === to ? [] : linkOf(from, to, view.report.cuts))),
     ),
-    sides: sidesIn(view),
+    sides: sceneSides(
+      rows.map(({ id }) => id),
+      rows.filter((row) => currentOf(row) !== null).map(({ id }) => id),
+      view.report.cuts,
+      votingGroups(view.report.members),
+    ),
     messages: [],
     hasClient: false,
   };
@@ -135,10 +140,14 @@ function leads(leader: NodeStatus | null, follower: NodeStatus | null): boolean 
   return follower.leaderId === leader.nodeId && follower.currentTerm === leader.currentTerm;
 }
 
-function sidesIn({ rows, report: { cuts, members } }: ClusterView): SceneSide[] {
+/** @param groups - the sets of voters that each need a majority */
+export function sceneSides(
+  ids: readonly NodeId[],
+  live: readonly NodeId[],
+  cuts: readonly LinkCut[],
+  groups: readonly (readonly NodeId[])[],
+): SceneSide[] {
   if (cuts.length === 0) return [];
-  const ids = rows.map(({ id }) => id);
-  const live = rows.filter((row) => currentOf(row) !== null).map(({ id }) => id);
   // Two unavailable nodes report no cut between them, so they must not connect their sides.
   const sides = sidesOf(live, cuts);
   for (const id of ids.filter((one) => !live.includes(one))) {
@@ -149,7 +158,7 @@ function sidesIn({ rows, report: { cuts, members } }: ClusterView): SceneSide[] 
   if (sides.length < 2) return [];
   const hasQuorum = (nodes: readonly NodeId[]): boolean =>
     safeLosses(
-      votingGroups(members),
+      groups,
       nodes.filter((id) => live.includes(id)),
       cuts,
     ) >= 0;

@@ -106,7 +106,7 @@ function countsOf({ votedFor, note, role, id }: SceneNode, tally: Workings["tall
     return ["voted for ", "voted "].map((words) => [[words + votedFor, "dim"]]);
   }
   const { count: granted, needed, of } = tally;
-  const counted = `${granted} ${granted === 1 ? { votes: "vote", copies: "copy" }[of] : of}`;
+  const counted = `${granted} ${granted === 1 ? { votes: "vote", copies: "copy", confirmations: "confirmation" }[of] : of}`;
   const ballots: Span[] = [
     ["■".repeat(granted), "good"],
     ["□".repeat(Math.max(0, needed - granted)), "dim"],

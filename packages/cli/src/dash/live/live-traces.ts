@@ -1,45 +1,37 @@
-import { type QuorateClient, RequestError } from "@quorate/client/lib";
-import { type DescribedEntry, isSlow, type NodeId, type NodeStatus } from "@quorate/wire";
+import { isSlow, type NodeId, type NodeStatus } from "@quorate/wire";
 import type { ClusterState } from "../../dash-state/cluster-state.ts";
-import { type LiveEvent, LiveTrace } from "./live-trace.ts";
+import type { ClusterView } from "../../dash-state/select.ts";
+import type { NodeRecord, TraceEvent } from "../../playback/trace-event.ts";
+import { type Moment, momentOf } from "./moment.ts";
+import { outsideOf } from "./outside.ts";
+import { type Inspector, TraceFollower } from "./trace-follower.ts";
 
 /** Longer than any election or write that a sentence tells. */
 const WINDOW_MS = 30_000;
 const RETRY_MS = 1000;
-const DESCRIBED_MAX = 1000;
+/** A smaller difference between two clocks may be only the age of the last row. */
+const SKEW_MIN_MS = 200;
 
-/** How many of the latest entries the live view may draw. */
-export const ENTRIES_SHOWN = 100;
-
-/** What the nodes of a slow cluster have just done. */
-export interface Activity {
-  /** Oldest first. */
-  readonly events: readonly LiveEvent[];
-  readonly entryAt: (index: number, term: number) => DescribedEntry | undefined;
-  /** Why a running node's messages are missing, as a sentence. */
-  readonly problem: string | null;
-}
-
-type Inspector = Pick<ReturnType<QuorateClient["inspect"]>, "trace" | "log">;
-
-interface Followed {
-  trace: LiveTrace;
+interface Polled {
   nextReadMs: number;
   problem: string | null;
+  /** The processes whose traces have been read. */
+  readonly bootIds: Set<string>;
 }
 
-/** Follows the traces of slow nodes. It sends no request to any other node. */
+/** Polls the traces of slow nodes for the dashboard. It sends no request to any other node. */
 export class LiveTraces {
   readonly #inspect: (address: string) => Inspector;
   readonly #nowMs: () => number;
-  readonly #nodes = new Map<string, Followed>();
-  /** Traces hold no keys or values. An index and a term identify an entry in every log. */
-  #described = new Map<string, DescribedEntry>();
+  readonly #nodes = new Map<string, Polled>();
+  readonly #readUntilMs = new Map<NodeId, number>();
+  #follower: TraceFollower;
   #generation = 0;
 
   constructor(inspect: (address: string) => Inspector, nowMs: () => number) {
     this.#inspect = inspect;
     this.#nowMs = nowMs;
+    this.#follower = new TraceFollower(nowMs);
   }
 
   get isFollowing(): boolean {
@@ -51,61 +43,60 @@ export class LiveTraces {
     if (generation !== this.#generation) {
       this.#generation = generation;
       this.#nodes.clear();
-      this.#described = new Map();
+      this.#follower = new TraceFollower(this.#nowMs);
     }
     for (const address of this.#nodes.keys()) if (!links.has(address)) this.#nodes.delete(address);
     for (const { address, status, verdict } of links.values()) {
       if (status === null || !isSlow(status)) continue;
-      const node = this.#nodes.get(address) ?? this.#follow(address, status.nodeId);
+      const node = this.#nodes.get(address) ?? { nextReadMs: 0, problem: null, bootIds: new Set() };
+      this.#nodes.set(address, node);
       if (verdict !== "live" || status.members.length === 0) node.problem = null;
       else if (node.nextReadMs <= this.#nowMs()) void this.#read(node, address, status);
     }
   }
 
   /** Null unless the cluster is slow. */
-  at(atMs: number): Activity | null {
+  at(view: ClusterView, selectedId: NodeId | null): Moment | null {
     if (!this.isFollowing) return null;
     const nodes = [...this.#nodes.values()];
-    const events = nodes.flatMap(({ trace }) => trace.between(atMs - WINDOW_MS, atMs));
-    return {
-      events: events.toSorted((one, other) => one.atMs - other.atMs),
-      entryAt: (index, term) => this.#described.get(`${index}@${term}`),
-      problem: nodes.find(({ problem }) => problem !== null)?.problem ?? null,
+    // A status is better than a trace that has stopped, or that belongs to an earlier process.
+    const isCurrent = ({ nodeId }: NodeRecord): boolean => {
+      const bootId = view.rows.find(({ id }) => id === nodeId)?.status?.bootId ?? "";
+      return nodes.some(({ problem, bootIds }) => problem === null && bootIds.has(bootId));
     };
+    const { records, entryAt } = this.#follower;
+    const events = records.filter(isCurrent).flatMap((one) => eventsUntil(one, view.nowMs));
+    events.sort((one, other) => one.atMs - other.atMs);
+    const problem = nodes.find((node) => node.problem !== null)?.problem ?? null;
+    const activity = { events, entryAt, problem, readUntilMs: this.#readUntilMs };
+    return momentOf(activity, outsideOf(view, selectedId));
   }
 
-  #follow(address: string, id: NodeId): Followed {
-    const node = { trace: new LiveTrace(id), nextReadMs: 0, problem: null };
-    this.#nodes.set(address, node);
-    return node;
-  }
-
-  async #read(node: Followed, address: string, status: NodeStatus): Promise<void> {
-    const { trace } = node;
-    const described = this.#described;
+  async #read(node: Polled, address: string, { nodeId, bootId }: NodeStatus): Promise<void> {
     const isRetry = node.nextReadMs > 0;
+    const startMs = this.#nowMs();
     node.nextReadMs = Infinity;
     try {
-      const inspector = this.#inspect(address);
-      trace.take(await inspector.trace(trace.cursor), this.#nowMs());
-      // The trace is usually ahead of the status, but a lone node exchanges no messages.
-      const ends = [trace.logEnd, { index: status.lastLogIndex, term: status.lastLogTerm }];
-      if (ends.some(({ index, term }) => index > 0 && !described.has(`${index}@${term}`))) {
-        for (const entry of await inspector.log(ENTRIES_SHOWN)) {
-          described.set(`${entry.index}@${entry.term}`, entry);
-        }
-        for (const key of [...described.keys()].slice(0, -DESCRIBED_MAX)) described.delete(key);
-      }
+      await this.#follower.read(nodeId, this.#inspect(address));
+      this.#readUntilMs.set(nodeId, startMs);
+      node.bootIds.add(bootId);
       node.problem = null;
       node.nextReadMs = 0;
     } catch (error) {
-      if (!(error instanceof RequestError)) node.trace = new LiveTrace(status.nodeId);
       const why = error instanceof Error ? error.message : String(error);
       // The first failure may be that of a node that has just been killed.
-      if (isRetry) {
-        node.problem = `${status.nodeId}'s messages are missing: cannot read its trace: ${why}`;
-      }
+      if (isRetry) node.problem = `${nodeId}'s messages are missing: cannot read its trace: ${why}`;
       node.nextReadMs = this.#nowMs() + RETRY_MS;
     }
   }
+}
+
+/** A node's recent events on the dashboard's clock, and the one before them, which has its state. */
+function eventsUntil({ events, aheadMs }: NodeRecord, nowMs: number): TraceEvent[] {
+  if (aheadMs === null) return [];
+  const skewMs = Math.abs(aheadMs) < SKEW_MIN_MS ? 0 : aheadMs;
+  const lastBy = (ms: number): number => events.findLastIndex(({ atMs }) => atMs - skewMs <= ms);
+  const recent = events.slice(Math.max(0, lastBy(nowMs - WINDOW_MS)), lastBy(nowMs) + 1);
+  const shifted = (event: TraceEvent): TraceEvent => ({ ...event, atMs: event.atMs - skewMs });
+  return skewMs === 0 ? recent : recent.map(shifted);
 }

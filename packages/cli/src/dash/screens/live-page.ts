@@ -1,7 +1,5 @@
 import { diagramLines } from "../diagram/draw.ts";
 import { logTable } from "../live/log-table.ts";
-import { movingScene } from "../live/moving-scene.ts";
-import { sentenceOf } from "../live/sentence.ts";
 import type { Caption } from "../narration/guide.ts";
 import { fit, fitPainted, printable, truncate, widthOf } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
@@ -15,23 +13,22 @@ const DIAGRAM_MIN_ROWS = 19;
 /** Text gets the rows for this many characters whatever its length, so that the diagram stays put. */
 const TEXT_LENGTH = 156;
 
-export function hasLivePage({ activity, caption }: ScreenModel): boolean {
-  return (activity ?? caption ?? null) !== null;
+export function hasLivePage({ moment, caption }: ScreenModel): boolean {
+  return (moment ?? caption ?? null) !== null;
 }
 
 /** The first page of a slow cluster: Raft as it happens, above one sentence. */
 export function livePage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  const { view, activity = null, caption = null, selected, hasKeys } = model;
+  const { moment = null, caption = null } = model;
   const { columns } = size;
   const top = caption === null ? [] : captionLines(caption, columns, paint);
-  if (activity === null) return [...top, "", paint.tone("dim", " The nodes are starting…")];
-  const isSelecting = hasKeys && caption?.isLast !== false;
-  const scene = movingScene(view, activity, isSelecting ? (selected?.id ?? null) : null);
+  if (moment === null) return [...top, "", paint.tone("dim", " The nodes are starting…")];
+  const { scene, sentence, problem } = moment;
   const bottom = [
-    activity.problem === null
+    problem === null
       ? legend(columns, paint)
-      : paint.tone("warning", truncate(` ${printable(activity.problem)}`, columns)),
-    ...textLines([sentenceOf(view, activity)], columns).map((line) => paint.tone("bold", line)),
+      : paint.tone("warning", truncate(` ${printable(problem)}`, columns)),
+    ...textLines([sentence], columns).map((line) => paint.tone("bold", line)),
   ];
   const free = size.rows - top.length - bottom.length;
   const logRows = scene.nodes.length + 1 + FRAME_ROWS;

@@ -1,4 +1,4 @@
-import type { Activity } from "../live/live-traces.ts";
+import type { Moment } from "../live/moment.ts";
 import type { Caption } from "../narration/guide.ts";
 import type { Lookups } from "../controls/lookups.ts";
 import type { Narration } from "../narration/narration.ts";
@@ -9,7 +9,7 @@ import type { Situation } from "../controls/cluster-actions.ts";
 export interface ScreenModel extends Situation {
   readonly lookups: Lookups;
   /** Only for a slow cluster that is shown live. */
-  readonly activity?: Activity | null;
+  readonly moment?: Moment | null;
   /** Only in the tour. */
   readonly caption?: Caption | null;
   readonly narration: Pick<Narration, "passages" | "prompt" | "isSimulated"> | null;

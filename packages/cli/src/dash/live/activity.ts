@@ -1,0 +1,44 @@
+import type { DescribedEntry, NodeId } from "@quorate/wire";
+import { isExchange, type Message, type TraceEvent } from "../../playback/trace-event.ts";
+
+export interface LiveEvent extends TraceEvent {
+  /** On a send whose fate is known in advance, as in a story. Null: it never arrives. */
+  readonly arrivesAtMs?: number | null;
+}
+
+/** What the nodes have done. */
+export interface Activity {
+  /** Oldest first, on one clock. */
+  readonly events: readonly LiveEvent[];
+  readonly entryAt: (index: number, term: number) => DescribedEntry | undefined;
+  /** Up to when each node's events are complete. Default: all are. */
+  readonly readUntilMs?: ReadonlyMap<NodeId, number>;
+  /** Why a running node's messages are missing, as a sentence. */
+  readonly problem: string | null;
+}
+
+/** Whether this is a heartbeat, or a reply to one, that brings no news and changes nothing. */
+export function isIdle(event: TraceEvent): boolean {
+  if (!isExchange(event) || !repeats(event.fact.message, event.previous)) return false;
+  const { before, after, detail, detailBefore } = event;
+  return (
+    before.role === after.role &&
+    before.term === after.term &&
+    before.commitIndex === after.commitIndex &&
+    detail?.log === detailBefore?.log
+  );
+}
+
+function repeats(message: Message, previous: Message | undefined): boolean {
+  if (message.type === "AppendEntries" && previous?.type === message.type) {
+    return (
+      message.lastIndex === message.prevLogIndex &&
+      message.leaderCommit === previous.leaderCommit &&
+      message.round === previous.round
+    );
+  }
+  if (message.type !== "AppendEntriesReply" || previous?.type !== message.type) return false;
+  return (
+    message.success && message.matchIndex <= previous.matchIndex && message.round === previous.round
+  );
+}

@@ -1,0 +1,115 @@
+import type { AppendEntriesReply, InstallSnapshot } from "@quorate/wire";
+import type { Append, Exchanged, TraceEvent } from "../../playback/trace-event.ts";
+import type { SceneMessage } from "../diagram/scene.ts";
+import { between, named } from "./entries.ts";
+import type { Situation } from "./situation.ts";
+
+type Labels = Pick<SceneMessage, "label" | "shortLabel" | "isRoutine">;
+
+function notable(label: string, shortLabel = label): Labels {
+  return { label, shortLabel, isRoutine: false };
+}
+
+export function labelsOf(event: TraceEvent<Exchanged>, situation: Situation): Labels {
+  const { message } = event.fact;
+  switch (message.type) {
+    case "AppendEntries":
+      return appendLabels(message, event, situation);
+    case "AppendEntriesReply":
+      return message.success ? successLabels(message, event, situation) : rejectionLabels(message);
+    case "RequestVoteReply":
+      return message.voteGranted
+        ? notable("vote granted", "vote")
+        : notable("vote refused", "no vote");
+    case "PreVoteReply":
+      return message.voteGranted
+        ? notable("pre-vote granted", "pre-vote")
+        : notable("pre-vote refused", "no pre-vote");
+    case "InstallSnapshot":
+      return chunkLabels(message);
+    case "InstallSnapshotReply":
+      if (message.lastIncludedIndex === 0) {
+        return notable(`rejected: term is ${message.term}`, "rejected");
+      }
+      return message.installed
+        ? notable(`has 1-${message.lastIncludedIndex}`)
+        : notable("next chunk");
+    case "ReadIndexReply":
+      return notable(message.readIndex === null ? "read refused" : `read at ${message.readIndex}`);
+    default:
+      return notable(message.type);
+  }
+}
+
+function chunkLabels({ lastIncludedIndex, offset, done, totalBytes }: InstallSnapshot): Labels {
+  const part =
+    offset === 0 && done
+      ? `1-${lastIncludedIndex}`
+      : `from ${Math.floor((100 * offset) / totalBytes)}%`;
+  return notable(`InstallSnapshot ${part}`, "snapshot");
+}
+
+function appendLabels(message: Append, event: TraceEvent, situation: Situation): Labels {
+  const { prevLogIndex, prevLogTerm, lastIndex, lastTerm, term } = message;
+  if (lastIndex === prevLogIndex) return heartbeatLabels(message, event, situation);
+  if (lastIndex > prevLogIndex + 1) {
+    const range = `${prevLogIndex + 1}-${lastIndex}`;
+    return notable(`AppendEntries ${range}`, `entries ${range}`);
+  }
+  // A receiver that has rejected the message may have another entry at its index.
+  const carried = between(event, prevLogIndex, lastIndex).filter((one) => one.term === lastTerm);
+  const [{ name } = { name: carried[0]?.kind === "noop" ? "no-op" : null }] = named(
+    carried,
+    situation,
+  );
+  if (name !== null) return notable(`AppendEntries ${name}`, name);
+  return {
+    label: `AppendEntries ${lastIndex}`,
+    shortLabel: `entry ${lastIndex}`,
+    isRoutine: prevLogTerm === term,
+  };
+}
+
+function heartbeatLabels(message: Append, event: TraceEvent, situation: Situation): Labels {
+  const { previous, detail, fact } = event;
+  if (fact.kind === "send" && previous?.type === "AppendEntries") {
+    if (message.round > previous.round && (detail?.confirmedBy ?? null) !== null) {
+      return notable("heartbeat: still leader?", "still leader?");
+    }
+    const committed = named(
+      between(event, previous.leaderCommit, message.leaderCommit),
+      situation,
+    ).at(-1);
+    if (committed !== undefined) return notable(`commit ${committed.name}`, "commit");
+  }
+  return { label: "heartbeat", isRoutine: true };
+}
+
+function successLabels(
+  reply: AppendEntriesReply,
+  event: TraceEvent<Exchanged>,
+  situation: Situation,
+): Labels {
+  const { prevLogIndex, matchIndex, round } = reply;
+  const stored = between(event, prevLogIndex, matchIndex);
+  if (stored.length > 1 || stored[0]?.kind === "noop" || named(stored, situation).length > 0) {
+    return notable(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
+  }
+  const { previous } = event;
+  const isEcho = previous?.type === reply.type && round > previous.round;
+  return isEcho ? notable("confirmed") : { label: "ok", isRoutine: true };
+}
+
+function rejectionLabels({
+  term,
+  prevLogIndex,
+  conflictIndex,
+  conflictTerm,
+}: AppendEntriesReply): Labels {
+  if (conflictIndex === 0) return notable(`rejected: term is ${term}`, "rejected");
+  const why =
+    conflictTerm === null
+      ? `log ends at ${conflictIndex - 1}`
+      : `${prevLogIndex} is of term ${conflictTerm}`;
+  return notable(`rejected: ${why}`, "rejected");
+}

@@ -1,0 +1,203 @@
+import { hasQuorum } from "@quorate/node/playback";
+import {
+  type Exchanged,
+  isExchange,
+  isTurn,
+  type TraceEvent,
+} from "../../../playback/trace-event.ts";
+import type { LiveEvent } from "../activity.ts";
+import { idsOf, reaches, type Situation, stillLeading } from "../situation.ts";
+import { fitting, type News, they } from "./news.ts";
+
+type Answer = TraceEvent<Exchanged>;
+
+export function electionNews(situation: Situation): News[] {
+  const { recent, running } = situation;
+  const wins = recent.filter(
+    (one) => isTurn(one, "won") && stillLeading(one, situation) !== undefined,
+  );
+  const isRunning = ({ nodeId }: LiveEvent): boolean =>
+    running.some((one) => one.nodeId === nodeId);
+  // Only the latest campaign of each node, unless it has left that term or follows its winner.
+  const campaigns = running.flatMap(({ nodeId, after, detail }) => {
+    const turn = recent.findLast(
+      (one) => one.nodeId === nodeId && (isTurn(one, "candidate") || isTurn(one, "preVote")),
+    );
+    const isDecided = situation.events.some((one) => isTurn(one, "won") && one.term === turn?.term);
+    if (turn?.after.term !== after.term || isDecided) return [];
+    return isTurn(turn, "candidate") &&
+      typeof detail?.leaderId === "string" &&
+      after.role === "follower"
+      ? []
+      : [turn];
+  });
+  return [
+    ...recent.filter(isRunning).flatMap(termNews),
+    ...campaigns.map((turn) => campaignNews(turn, situation)),
+    ...wins.map((win) => winNews(win, situation)),
+  ];
+}
+
+/** A node learns that the others have left its term, or a leader gives up. */
+function termNews({ nodeId, fact, before, after, atMs }: LiveEvent): News[] {
+  const stepsDown = before.role === "leader" && after.role !== "leader";
+  if (fact.kind === "turn" && stepsDown) return [{ text: fact.sentence, atMs }];
+  if (fact.kind === "send" && fact.message.type === "TimeoutNow") {
+    return [
+      {
+        text: `${nodeId} hands over its leadership: it tells ${fact.peer}, whose log is up to date, to start an election at once.`,
+        atMs,
+      },
+    ];
+  }
+  if (fact.kind !== "receive" || after.term === before.term) return [];
+  if (stepsDown) {
+    const text = `${nodeId} hears of the higher term ${after.term} from ${fact.peer}, so it steps down and becomes a follower.`;
+    return [{ text, atMs, weight: fact.message.type === "RequestVote" ? 0 : 0.5 }];
+  }
+  if (fact.message.type !== "RequestVoteReply") return [];
+  const text = `${nodeId} asks for votes in an old term; ${fact.peer} refuses, and tells it of term ${after.term}. ${nodeId} can try again at its next timeout.`;
+  return [{ text, atMs }];
+}
+
+function winNews(win: LiveEvent, { events, leaders }: Situation): News {
+  const { nodeId, term, atMs, configuration } = win;
+  // What happens after the win changes nothing.
+  const known = events.filter((event) => event.atMs <= atMs);
+  const votes = voteClauses(answersIn(term, known));
+  const majority =
+    configuration.votersOutgoing.length > 0 ? "majorities of both C_old and C_new" : "a majority";
+  const result = `${nodeId} has ${majority} and is the leader`;
+  const old = leaders.find(({ after }) => after.term < term);
+  if (old !== undefined) {
+    const text = `${result} of term ${term}. ${old.nodeId} has not heard of that term and still leads term ${old.after.term}, but can commit no new write.`;
+    return { text, atMs, weight: 0.5 };
+  }
+  const whole = [...openingClause(term, known), ...votes, result].join("; ");
+  const short = `${result} of term ${term}.`;
+  return { text: fitting(`${whole}.`, [...votes, short].join("; "), short), atMs, weight: 0.5 };
+}
+
+function campaignNews(turn: LiveEvent, situation: Situation): News {
+  const { nodeId, term, configuration } = turn;
+  const { events } = situation;
+  const isPreVote = isTurn(turn, "preVote");
+  const answers = isPreVote ? preVotesFor(turn, events) : answersIn(term, events);
+  const text = isPreVote ? preVoteText(turn, answers) : campaignText(turn, answers, situation);
+  const atMs = Math.max(turn.atMs, answers.at(-1)?.atMs ?? -Infinity);
+  if (hasQuorum(configuration, (id) => reaches(nodeId, id, situation))) return { text, atMs };
+  // A minority campaigns again and again, and must not interrupt the story of the majority.
+  const why = `${text.replace(/…$/u, ".")} ${nodeId} cannot reach a majority.`;
+  return { text: fitting(why, text), atMs, weight: situation.leaders.length > 0 ? -12 : 0 };
+}
+
+function campaignText(
+  { term, configuration }: LiveEvent,
+  answers: readonly Answer[],
+  { events }: Situation,
+): string {
+  const candidates = candidatesIn(term, events);
+  const granted = answers.filter(isGranted);
+  // Whoever has voted refuses the other candidates, which needs no mention.
+  const voters = new Set([...candidates, ...idsOf(granted)]);
+  const refusals = refusalClauses(answers.filter(({ nodeId }) => !voters.has(nodeId)));
+  const mayWin = candidates.some((candidate) =>
+    hasQuorum(
+      configuration,
+      (id) =>
+        id === candidate ||
+        granted.some(({ nodeId, fact }) => nodeId === id && fact.peer === candidate),
+    ),
+  );
+  let end = `: ${candidates.length > 1 ? "a split vote, with " : ""}no majority so far.`;
+  if (answers.length === 0 || mayWin) end = "…";
+  else if (refusals.length > 0) end = ".";
+  const asks = `${they(candidates, "asks", "ask")} for votes in term ${term}`;
+  const wordings = [
+    [...openingClause(term, events), ...voteClauses(answers), ...refusals],
+    [asks, ...voteClauses(answers), ...refusals],
+    [asks, ...refusals.slice(0, 1)],
+  ];
+  return fitting(...wordings.map((clauses) => clauses.join("; ") + end));
+}
+
+function preVoteText({ nodeId, term }: LiveEvent, answers: readonly Answer[]): string {
+  const asks = `${nodeId} asks for pre-votes for term ${term}`;
+  if (answers.length === 0) {
+    return `${asks}: it raises its term only if a majority would vote for it…`;
+  }
+  const granted = idsOf(answers.filter(isGranted));
+  const grants = granted.length === 0 ? [] : [they(granted, "agrees", "agree")];
+  const refusals = refusalClauses(answers.filter((one) => !isGranted(one)));
+  const wordings = [
+    [asks, ...grants, ...refusals],
+    [asks, ...refusals.toSorted((a, b) => b.length - a.length).slice(0, 1)],
+  ];
+  return fitting(...wordings.map((clauses) => `${clauses.join("; ")}.`));
+}
+
+function candidatesIn(term: number, events: readonly LiveEvent[]): string[] {
+  return idsOf(events.filter((event) => event.term === term && isTurn(event, "candidate")));
+}
+
+function openingClause(term: number, events: readonly LiveEvent[]): string[] {
+  const candidates = candidatesIn(term, events);
+  if (candidates.length === 0) return [];
+  const isHandover = events.some(
+    ({ fact }) =>
+      fact.kind === "receive" &&
+      fact.message.type === "TimeoutNow" &&
+      fact.message.term === term - 1,
+  );
+  const start = isHandover
+    ? they(candidates, "is told to take over and asks", "ask")
+    : they(candidates, "times out and asks", "time out and ask");
+  return [`${start} for votes in term ${term}`];
+}
+
+/** The replies that the candidates of `term` were sent, and their requests that were ignored. */
+function answersIn(term: number, events: readonly LiveEvent[]): Answer[] {
+  const candidates = candidatesIn(term, events);
+  return events
+    .filter(isExchange)
+    .filter(
+      ({ fact: { kind, peer, message, reason } }) =>
+        message.term === term &&
+        candidates.includes(peer) &&
+        (kind === "send"
+          ? message.type === "RequestVoteReply"
+          : message.type === "RequestVote" && reason !== null),
+    );
+}
+
+function preVotesFor(turn: LiveEvent, events: readonly LiveEvent[]): Answer[] {
+  return events
+    .filter(isExchange)
+    .filter(
+      ({ atMs, fact: { kind, peer, message } }) =>
+        atMs >= turn.atMs &&
+        kind === "send" &&
+        peer === turn.nodeId &&
+        message.type === "PreVoteReply" &&
+        message.preVoteTerm === turn.term,
+    );
+}
+
+function isGranted({ fact: { message } }: Answer): boolean {
+  return "voteGranted" in message && message.voteGranted;
+}
+
+function voteClauses(answers: readonly Answer[]): string[] {
+  const byCandidate = Map.groupBy(answers.filter(isGranted), ({ fact }) => fact.peer);
+  return Array.from(byCandidate, ([id, its]) => `${they(idsOf(its), "votes", "vote")} for ${id}`);
+}
+
+/** One clause for each reason, without the figures in which the voters differ. */
+function refusalClauses(refusals: readonly Answer[]): string[] {
+  const byReason = Map.groupBy(refusals, ({ fact }) => fact.reason?.replace(/ \(.*\)$/u, ""));
+  return Array.from(byReason, ([reason, its]) =>
+    reason === undefined
+      ? they(idsOf(its), "refuses", "refuse")
+      : `${they(idsOf(its), "refuses", "refuse, each")} because ${reason}`,
+  );
+}

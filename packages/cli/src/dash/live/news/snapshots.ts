@@ -1,0 +1,36 @@
+import type { LiveEvent } from "../activity.ts";
+import { idsOf, type Situation, stillLeading } from "../situation.ts";
+import { lastWave, type News, they } from "./news.ts";
+
+export function snapshotNews(situation: Situation): News[] {
+  const { recent } = situation;
+  const taken = recent.filter(({ fact }) => fact.kind === "snapshot" && fact.from === null);
+  return [
+    ...takenNews(lastWave(taken, situation)),
+    ...recent.flatMap((event) => transferNews(event, situation)),
+  ];
+}
+
+function takenNews(wave: readonly LiveEvent[]): News[] {
+  const last = wave.at(-1);
+  if (last?.fact.kind !== "snapshot") return [];
+  const { index } = last.fact;
+  const ids = idsOf(wave.filter(({ fact }) => fact.kind === "snapshot" && fact.index === index));
+  const text = `${they(ids, "takes", "each take")} a snapshot up to entry ${index}: the saved state stands for those entries, so the log no longer needs them.`;
+  return [{ text, atMs: last.atMs, weight: 0.9 }];
+}
+
+function transferNews(event: LiveEvent, situation: Situation): News[] {
+  const { nodeId, fact, atMs } = event;
+  if (fact.kind === "snapshot" && fact.from !== null) {
+    const text = `${nodeId} installs ${fact.from}'s snapshot up to entry ${fact.index}, which replaces its log and its state. Later entries come by AppendEntries again.`;
+    return [{ text, atMs, weight: 2.5 }];
+  }
+  if (fact.kind !== "send" || fact.message.type !== "InstallSnapshot") return [];
+  const isAway = situation.nodes.some(({ id, absence }) => id === fact.peer && absence !== null);
+  if (isAway || stillLeading(event, situation) === undefined) return [];
+  const { lastIncludedIndex, offset, done } = fact.message;
+  const how = offset === 0 && done ? "" : ", chunk by chunk";
+  const text = `${nodeId} has discarded the entries that ${fact.peer} needs next, so it sends InstallSnapshot${how}: its saved state up to entry ${lastIncludedIndex}.`;
+  return [{ text, atMs, weight: 0.9 }];
+}

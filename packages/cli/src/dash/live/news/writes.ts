@@ -1,0 +1,172 @@
+/* Follows an entry from its leader's log to its end, through any number of terms. */
+import { hasQuorum } from "@quorate/node/playback";
+import { listed } from "../../../output/listed.ts";
+import { isTurn } from "../../../playback/trace-event.ts";
+import type { LiveEvent } from "../activity.ts";
+import { appendedBy, between, committedBy, type Named, named } from "../entries.ts";
+import { holds, idsOf, knownCopies, reaches, type Situation, stillLeading } from "../situation.ts";
+import { counted, fitting, type News, they } from "./news.ts";
+
+export function writeNews(situation: Situation): News[] {
+  return situation.leaders.flatMap((leader) => {
+    const own = situation.recent.filter((event) => stillLeading(event, situation) === leader);
+    const commits = own.filter((event) => committedBy(event).length > 0);
+    const last = commits.findLast(
+      (event) => subjectOf(named(committedBy(event), situation), event) !== undefined,
+    );
+    return [
+      ...commits.flatMap((commit) => lossNews(commit, situation)),
+      ...(last === undefined ? [] : commitNews(last, situation)),
+      ...pendingNews(leader, own, situation),
+    ];
+  });
+}
+
+/** The entry to talk about. The leader's own configurations have their own sentences. */
+function subjectOf(entries: readonly Named[], { after }: LiveEvent): Named | undefined {
+  return (
+    entries.findLast(({ isWrite }) => isWrite) ?? entries.findLast(({ term }) => term < after.term)
+  );
+}
+
+function awaitedBy(leader: LiveEvent, situation: Situation): Named | undefined {
+  return subjectOf(named(between(leader, leader.after.commitIndex), situation), leader);
+}
+
+/** The nodes that have `entry` on disk, whether or not a leader knows it. */
+function holdersOf(entry: Named, { states }: Situation): string[] {
+  return idsOf(
+    [...states.values()].filter(
+      (one) => holds(one, entry) && (one.detail?.durableIndex ?? 0) >= entry.index,
+    ),
+  );
+}
+
+function pendingNews(leader: LiveEvent, own: readonly LiveEvent[], situation: Situation): News[] {
+  const [entry, text] = [awaitedBy(leader, situation), pendingText(leader, situation)];
+  if (entry === undefined || text === null) return [];
+  const { index } = entry;
+  const { recent, flightMs, nowMs } = situation;
+  const steps = [
+    ...own.filter((event) => appendedBy(event).some((one) => one.index === index)),
+    ...recent.filter(
+      (one) =>
+        one.fact.kind === "persisted" &&
+        holds(one, entry) &&
+        (one.detailBefore?.durableIndex ?? index) < index,
+    ),
+  ];
+  // The election's result comes first.
+  const wins = own.filter((event) => isTurn(event, "won")).map(({ atMs }) => atMs + flightMs);
+  const times = [...steps.map(({ atMs }) => atMs), ...wins].filter((atMs) => atMs <= nowMs);
+  return times.length === 0 ? [] : [{ text, atMs: Math.max(...times) }];
+}
+
+/** Why a leader has not committed its latest write yet. Null if it has. */
+export function pendingText(leader: LiveEvent, situation: Situation): string | null {
+  const entry = awaitedBy(leader, situation);
+  if (entry === undefined) return null;
+  const { nodeId, after, configuration } = leader;
+  const { name, index, term } = entry;
+  const holders = holdersOf(entry, situation);
+  if (term < after.term) {
+    const rule = `a majority must first store an entry of its own term ${after.term}`;
+    return hasQuorum(configuration, (id) => holders.includes(id))
+      ? `A majority has ${name} of term ${term}, but ${nodeId} may not commit an older term's entry by counting copies: ${rule}.`
+      : `${nodeId} has inherited ${name} from term ${term} and passes it on. Before it commits that, ${rule}.`;
+  }
+  const followers = holders.filter((id) => id !== nodeId);
+  const appends = `${nodeId} appends ${name} to its log`;
+  const stores = followers.length === 0 ? "" : `; ${they(followers, "stores", "store")} it`;
+  const known = knownCopies(leader, index);
+  const waits = hasQuorum(
+    configuration,
+    (id) => known.includes(id) || reaches(nodeId, id, situation),
+  )
+    ? `; ${nodeId} knows of ${counted(configuration, known, "copies")} to commit it…`
+    : `; but ${nodeId} cannot reach a majority, so it does not commit it, and the client is not told "done".`;
+  return fitting(appends + stores + waits, appends + waits);
+}
+
+function commitNews(commit: LiveEvent, situation: Situation): News[] {
+  const { nodeId, after, atMs, detail } = commit;
+  const entry = subjectOf(named(committedBy(commit), situation), commit);
+  if (entry === undefined) return [];
+  const { name, index, term } = entry;
+  const outcome = situation.entryAt(index, term)?.outcome;
+  let text: string;
+  if (term < after.term) {
+    const first = detail?.log.find((one) => one.term === after.term)?.index;
+    text = `A majority has entry ${first} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;
+  } else if (outcome === "duplicate") {
+    text = `${nodeId} commits ${name} as entry ${index}, but it is a retry of a write that an earlier entry has settled: it is skipped, and gets the first answer.`;
+  } else if (outcome === "refused") {
+    text = `${nodeId} commits ${name} as entry ${index}, but the store refuses it, as it will on every node: the entry stays in the log, and this write is not made.`;
+  } else {
+    text = committedText(nodeId, entry, outcome === "applied", situation);
+  }
+  return [{ text, atMs, weight: entry.isWrite ? 0.8 : -0.5 }];
+}
+
+function committedText(
+  leader: string,
+  entry: Named,
+  isApplied: boolean,
+  situation: Situation,
+): string {
+  const { name, index } = entry;
+  const followers = holdersOf(entry, situation).filter((id) => id !== leader);
+  const appliers = followers.filter(
+    (id) => (situation.states.get(id)?.detail?.lastApplied ?? 0) >= index,
+  );
+  const stores = followers.length === 0 ? "" : `; ${they(followers, "stores", "store")} it`;
+  const commits = `so ${leader} commits it${isApplied ? ", applies it" : ""} and can answer the client`;
+  if (isApplied && appliers.length > 0) {
+    return `A majority has ${name}, ${commits}; ${they(appliers, "hears of the commit and applies", "hear of the commit and apply")} it.`;
+  }
+  return fitting(
+    `${leader} appends ${name} to its log${stores}; a majority has it, ${commits}.`,
+    `A majority has ${name}, ${commits}.`,
+  );
+}
+
+/** A write in another log is lost for good once an entry that rules it out is committed. */
+function lossNews(commit: LiveEvent, situation: Situation): News[] {
+  const { nodeId, after, atMs } = commit;
+  const first = committedBy(commit).find(
+    ({ kind, term }) => kind === "noop" && term === after.term,
+  );
+  if (first === undefined) return [];
+  const firstKnown = commit.detail?.log[0]?.index ?? Infinity;
+  return [...situation.states.values()].flatMap((state) => {
+    const lost = named(between(state, state.after.commitIndex), situation).findLast(
+      (entry) =>
+        entry.term < after.term &&
+        entry.index >= firstKnown &&
+        !holds(commit, entry) &&
+        (entry.isWrite || entry.kind !== "command"),
+    );
+    if (lost === undefined) return [];
+    const text = `${nodeId} commits entry ${first.index} of term ${after.term}, and its log lacks ${lost.name} of term ${lost.term}. That entry can never be committed now, and ${state.nodeId} will have to drop it.`;
+    return [{ text, atMs }];
+  });
+}
+
+/** The latest write of a leader that is gone, if no running node knows it to be committed. */
+export function orphanText(situation: Situation): string | null {
+  const { states, running } = situation;
+  const [gone] = [...states.values()]
+    .filter(({ after }) => after.role === "leader")
+    .toSorted((one, other) => other.after.term - one.after.term);
+  if (gone === undefined || running.length === 0) return null;
+  const known = Math.max(...running.map(({ after }) => after.commitIndex));
+  const entry = named(between(gone, known), situation).at(-1);
+  if (entry === undefined) return null;
+  const holders = idsOf(running.filter((one) => holds(one, entry)));
+  const { nodeId, after } = gone;
+  if (entry.index <= after.commitIndex) {
+    return `${nodeId} committed ${entry.name}, but is gone before the others heard so. A majority has the entry, so only a node that has it can win the next election.`;
+  }
+  const where = holders.length === 0 ? "on no running node" : `on ${listed(holders)}`;
+  return `The leader ${nodeId} is gone. ${entry.name} is ${where}, not known to be committed: the next leader's log decides whether it is kept.`;
+}

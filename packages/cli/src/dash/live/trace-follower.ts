@@ -1,0 +1,93 @@
+import type { QuorateClient } from "@quorate/client/lib";
+import type { DescribedEntry, NodeId, TracePage } from "@quorate/wire";
+import { FROM_LATEST } from "@quorate/wire/trace";
+import type { Lanes } from "../../playback/causal-order.ts";
+import { ClusterTraces } from "../../playback/cluster-traces.ts";
+import { ENTRIES_SHOWN } from "../../playback/node-detail.ts";
+import type { NodeRecord } from "../../playback/trace-event.ts";
+import type { Activity } from "./activity.ts";
+
+/** About eight minutes of an idle slow leader with four followers. */
+const EVENTS_MAX = 2000;
+const DESCRIBED_MAX = 5000;
+/** More pages than a node retains. A busy node may write them as fast as they are read. */
+const PAGES_MAX = 48;
+
+export type Inspector = Pick<ReturnType<QuorateClient["inspect"]>, "trace" | "log">;
+
+/** Fetches what is new in the nodes' traces, and the contents of the entries that they mention. */
+export class TraceFollower {
+  readonly #nowMs: () => number;
+  readonly #isWhole: boolean;
+  readonly #traces: ClusterTraces;
+  readonly #cursors = new Map<NodeId, Pick<TracePage, "bootId" | "position">>();
+  readonly #reading = new Map<NodeId, Promise<void>>();
+  /** Traces hold no keys or values. An index and a term identify an entry in every log. */
+  readonly #described = new Map<string, DescribedEntry>();
+  /** The state of each node's log when it was last described. */
+  readonly #describedAt = new Map<NodeId, string>();
+
+  /** With `isWhole`, it starts at each node's oldest page and keeps every event. */
+  constructor(nowMs: () => number, { isWhole = false }: { readonly isWhole?: boolean } = {}) {
+    this.#nowMs = nowMs;
+    this.#isWhole = isWhole;
+    this.#traces = new ClusterTraces(isWhole ? Infinity : EVENTS_MAX);
+  }
+
+  get records(): readonly NodeRecord[] {
+    return this.#traces.records;
+  }
+
+  get lanes(): Lanes {
+    return new Map(this.records.map(({ nodeId, events }) => [nodeId, events]));
+  }
+
+  readonly entryAt: Activity["entryAt"] = (index, term) => this.#described.get(`${index}@${term}`);
+
+  /** Reads to the end of a node's trace, after any earlier call for it. Rejects if it cannot. */
+  read(id: NodeId, inspector: Inspector): Promise<void> {
+    const read = async (): Promise<void> => {
+      await this.#readPages(id, inspector);
+      await this.#describe(id, inspector);
+    };
+    const reading = this.#reading.get(id)?.then(read, read) ?? read();
+    this.#reading.set(id, reading);
+    return reading;
+  }
+
+  async #readPages(id: NodeId, inspector: Inspector): Promise<void> {
+    const traces = this.#traces;
+    for (let pages = 0; pages < PAGES_MAX; pages++) {
+      const after = this.#cursors.get(id) ?? (this.#isWhole ? null : FROM_LATEST);
+      const { line, bootId, position, hasMore } = await inspector.trace(after);
+      const isOwn = traces.take(Buffer.from(line).toString(), id);
+      const problem = isOwn ? traces.problems.get(id) : "it comes from another node";
+      if (problem !== undefined) {
+        this.#cursors.delete(id);
+        throw new Error(problem);
+      }
+      this.#cursors.set(id, { bootId, position });
+      if (!hasMore) return traces.readBy(this.#nowMs(), id);
+    }
+  }
+
+  async #describe(id: NodeId, inspector: Inspector): Promise<void> {
+    const { after, detail } = this.lanes.get(id)?.at(-1) ?? {};
+    if (after === undefined) return;
+    const state = [
+      after.lastIndex,
+      after.commitIndex,
+      detail?.log.at(-1)?.term,
+      detail?.lastApplied,
+    ].join();
+    if (this.#describedAt.get(id) === state) return;
+    const described = this.#described;
+    for (const entry of await inspector.log(ENTRIES_SHOWN)) {
+      // An entry has the same outcome everywhere, but this node may not have applied it yet.
+      const key = `${entry.index}@${entry.term}`;
+      if (described.get(key)?.outcome === undefined) described.set(key, entry);
+    }
+    this.#describedAt.set(id, state);
+    for (const key of [...described.keys()].slice(0, -DESCRIBED_MAX)) described.delete(key);
+  }
+}

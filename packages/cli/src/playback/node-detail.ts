@@ -1,0 +1,77 @@
+import type { RaftCore } from "@quorate/node/playback";
+import type { Configuration, EntryId, LogEntry, NodeId } from "@quorate/wire";
+import { decodeConfiguration } from "@quorate/wire";
+
+/** How many of the latest entries the live view may draw. */
+export const ENTRIES_SHOWN = 60;
+
+export interface LoggedEntry extends EntryId {
+  /** `joint` is C_old,new, `new` is the C_new after it, and `members` is any other configuration. */
+  readonly kind: "command" | "noop" | "members" | "joint" | "new";
+}
+
+export interface LogEnd {
+  /** The latest entries. The same array for as long as they do not change. */
+  readonly log: readonly LoggedEntry[];
+  /** The last entry that the snapshot stands for. */
+  readonly snapshot: EntryId | null;
+  readonly lastApplied: number;
+}
+
+/** The rest of a node's state, which only the live view needs. */
+export interface NodeDetail extends LogEnd {
+  readonly leaderId: NodeId | null;
+  readonly durableIndex: number;
+  readonly configuration: Configuration;
+  readonly configurationIndex: number;
+  /** Empty unless it leads. */
+  readonly peers: ReturnType<RaftCore["view"]>["peers"];
+  /** The followers that have confirmed its leadership, while a read waits for that (Diss. §6.4). */
+  readonly confirmedBy: readonly NodeId[] | null;
+}
+
+export function detailOf(core: RaftCore, before: NodeDetail | undefined): NodeDetail {
+  const view = core.view();
+  const { leaderId, durableIndex, lastApplied, configuration, configurationIndex, peers } = view;
+  const index = view.snapshotIndex;
+  return {
+    log: logOf(core, view.firstLogIndex, before?.log ?? []),
+    snapshot: index === 0 ? null : { index, term: core.termAt(index) ?? 0 },
+    lastApplied,
+    leaderId,
+    durableIndex,
+    configuration,
+    configurationIndex,
+    peers,
+    confirmedBy: view.round > view.confirmedRound ? confirmersOf(core) : null,
+  };
+}
+
+function confirmersOf(core: RaftCore): NodeId[] | null {
+  const { roundInFlight = null, progress = [] } = core.image().leader ?? {};
+  if (roundInFlight === null) return null;
+  return progress.flatMap(({ plain }) => (plain.ackedRound >= roundInFlight.round ? plain.id : []));
+}
+
+function logOf(core: RaftCore, firstLogIndex: number, known: LogEnd["log"]): LogEnd["log"] {
+  const first = Math.max(firstLogIndex, core.lastLogIndex - ENTRIES_SHOWN + 1);
+  const offset = known[0]?.index ?? 0;
+  const log: LoggedEntry[] = [];
+  for (let index = first; index <= core.lastLogIndex; index++) {
+    const [entry, same] = [core.entryAt(index), known[index - offset]];
+    if (entry === null) break;
+    const { term } = entry;
+    log.push(same?.term === term ? same : { index, term, kind: kindOf(entry, log, core) });
+  }
+  return log.length === known.length && log.at(-1) === known.at(-1) ? known : log;
+}
+
+function kindOf(entry: LogEntry, earlier: LogEnd["log"], core: RaftCore): LoggedEntry["kind"] {
+  if (entry.kind !== "configuration") return entry.kind;
+  if (decodeConfiguration(entry.data).votersOutgoing.length > 0) return "joint";
+  const last = earlier.findLast(({ kind }) => kind !== "command" && kind !== "noop");
+  if (last !== undefined) return last.kind === "joint" ? "new" : "members";
+  const { configuration, configurationIndex } = core.image().plain.snapshot;
+  const endsJoint = configurationIndex < entry.index && configuration.votersOutgoing.length > 0;
+  return endsJoint ? "new" : "members";
+}
