@@ -36,8 +36,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   }
   for (const progress of leader.progress.values()) {
     progress.confirmedLastReads = false;
-    // If only their replies are lost, heartbeats would keep the others from electing a leader.
-    if (lacksMajority && !progress.wasHeardWithin(state.config.electionTicks)) continue;
+    if (lacksMajority && isLeftAlone(state, progress)) continue;
     if (isHeartbeatDue || needsUpdate(state, leader, progress)) {
       sendHeartbeat(state, leader, progress);
     }
@@ -52,6 +51,14 @@ export function isCutOff(state: RaftState): boolean {
   const { leader, config, revision } = state;
   if (config.plainElections !== true || config.leaseReads || revision < 3) return false;
   return leader !== null && !hearsQuorum(state, leader);
+}
+
+/**
+ * If only a follower's replies are lost, heartbeats would keep it from campaigning. So a cut-off leader
+ * pauses them for three election timeouts in four. It must resume, because not every follower may campaign.
+ */
+function isLeftAlone({ config: { electionTicks } }: RaftState, { silentTicks }: Progress): boolean {
+  return silentTicks % (4 * electionTicks) >= electionTicks;
 }
 
 /**

@@ -56,8 +56,9 @@ export class ReadRules {
   }
 
   changed(before: RaftView, after: RaftView): void {
+    // The view of a leader that is cut off names no leader, but its period of leadership goes on.
     const isSame =
-      after.leaderId === before.leaderId &&
+      (after.leaderId === before.leaderId || after.role === "leader") &&
       after.currentTerm === before.currentTerm &&
       (after.role === "leader") === (before.role === "leader");
     if (isSame) return;
