@@ -5,7 +5,6 @@ import { sentences } from "./text/sentences.ts";
 import type { Moment } from "../dash-state/moments.ts";
 import { type ClusterView, selectView } from "../dash-state/select.ts";
 import { toAscii } from "./text/ascii.ts";
-import { severityGlyph } from "./widgets/event-lines.ts";
 
 export interface PlainLogOptions {
   readonly hint: (text: string) => string;
@@ -78,7 +77,7 @@ export class PlainLog {
 
 function feedText(line: FeedLine): string {
   const times = line.times > 1 ? ` ×${line.times}` : "";
-  const glyph = severityGlyph(line.severity);
+  const glyph = { info: "·", good: "✓", warning: "!", bad: "✗" }[line.severity];
   const subject = printable(line.subject ?? CLUSTER_SUBJECT);
   return `${timeOfDay(line.atMs, "ms")} ${glyph} ${subject} ${printable(line.text)}${times}`;
 }

@@ -55,9 +55,7 @@ export function sequenceSection(episodes: readonly Episode[], startMs: number): 
     elections.length === 0 ? "The traces contain no election." : "",
     elections.length > ELECTIONS_MAX ? `Only the last ${ELECTIONS_MAX} elections are drawn.` : "",
     write === undefined ? "The traces contain no write." : "",
-    shown.length === 0
-      ? ""
-      : "Time runs downwards. ✓ marks a granted request, ✗ a refused one, and a dashed arrow a lost message.",
+    shown.length === 0 ? "" : "Time runs downwards. A dashed arrow is a lost message.",
   ];
   const figures = shown.map((episode) => {
     const offsetMs = episode.atMs - startMs;

@@ -25,9 +25,8 @@ test("a write stands out from the bookkeeping around it, which does not push it 
   cluster.input({ kind: "entries", entries: ENTRIES });
   for (const size of SIZES) {
     const text = frameLines(press(), size, { colours: "256", ascii: false }).join("\n");
-    assert.ok(
-      text.includes(paint.tone("dim", "7") + paint.term(7, "7", "open") + paint.tone("dim", "7⁷⁷")),
-    );
+    assert.ok(text.includes(paint.tone("dim", "7│7│")));
+    if (size.columns >= 120) assert.ok(text.includes(paint.term(7, "7 put", "solid")));
     assert.ok(text.includes(paint.tone("bold", " entry 1044  put")));
     assert.ok(text.includes(paint.tone("dim", " entry 1047  noop")));
   }

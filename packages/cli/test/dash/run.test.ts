@@ -118,7 +118,7 @@ async function start(test: TestContext, setting: Setting = {}): Promise<Started>
 describe("dash: on a terminal", () => {
   it("finds every member from one address, and shows the leader", async (t) => {
     const { terminal } = await start(t);
-    await terminal.shows(/✓ HEALTHY {2}3\/3 up/u);
+    await terminal.shows(/HEALTHY {2}3\/3 up/u);
     await terminal.shows(/n2 +★ LEADER/u);
     assert.ok(terminal.isAlternate);
     assert.equal(terminal.lines().length, 24);
@@ -206,7 +206,7 @@ describe("dash: on a terminal", () => {
     nodes[0]?.tell({ type: "StreamEvents", events: [eventOf(2, "voted for n2 in term 7")] });
     await terminal.shows(/· n1 {2}voted for n2 in term 7/u);
     nodes[0]?.tell({ type: "StreamGap", lost: 3 });
-    await terminal.shows(/! n1 {2}dropped 3 events before the dashboard could read them/u);
+    await terminal.shows(/△ n1 {2}dropped 3 events before the dashboard could read them/u);
   });
 
   it("a node that is gone is down, and comes back resumed after its last event", async (t) => {
@@ -220,7 +220,7 @@ describe("dash: on a terminal", () => {
     await terminal.shows(/n3 +✗ down/u);
     await terminal.shows(/✗ n3 {2}is down \(connection refused\)/u);
     await node.open();
-    await terminal.shows(/✓ n3 {2}is back after/u);
+    await terminal.shows(/· n3 {2}is back after/u);
     const { bootId } = node.status;
     assert.deepEqual(node.subscriptions.at(-1)?.resume, { bootId, sequence: 41 });
   });
@@ -243,7 +243,7 @@ describe("dash: on a terminal", () => {
     terminal.resize(120, 40);
     await terminal.shows(/Replicated log/u);
     terminal.resize(60, 16);
-    await terminal.shows(/^ ✓ HEALTHY {2}3\/3 up {2}1 loss safe {2}leader n2/u);
+    await terminal.shows(/^ HEALTHY {2}3\/3 up {2}1 loss safe {2}leader n2/u);
     assert.equal(terminal.lines().length, 16);
   });
 });
@@ -260,10 +260,10 @@ describe("dash: keys", () => {
     await terminal.shows(/cancelled/u);
     assert.deepEqual(processes.calls, []);
     terminal.press("xy");
-    await terminal.shows(/✓ killed n3 \(pid 7, SIGKILL\); r on n3 starts it again/u);
+    await terminal.shows(/· killed n3 \(pid 7, SIGKILL\); r on n3 starts it again/u);
     await terminal.shows(/n3 +✗ down/u);
     terminal.press("r");
-    await terminal.shows(/✓ started n3 \(pid 8\)/u);
+    await terminal.shows(/· started n3 \(pid 8\)/u);
     await terminal.shows(/3\/3 up/u);
     assert.deepEqual(processes.calls, ["kill n3", "start n3"]);
   });
@@ -292,7 +292,7 @@ describe("dash: keys", () => {
     terminal.press("w");
     await terminal.shows(/write key=value:/u);
     terminal.press("greeting=hello wörld=!\r");
-    await terminal.shows(/✓ wrote greeting \(revision 1041, entry 1048 of term 7/u);
+    await terminal.shows(/· wrote greeting \(revision 1041, entry 1048 of term 7/u);
     const puts = nodes.flatMap((node) => node.puts);
     assert.deepEqual(puts, [{ key: "greeting", value: "hello wörld=!" }]);
   });
@@ -364,7 +364,7 @@ describe("dash: without a terminal", () => {
     const options = { once: true, env: { COLUMNS: "100" } };
     const { terminal, ended } = await start(t, { isTTY: false, size: [100, 40], options });
     assert.equal(await ended, 0);
-    await terminal.shows(/✓ HEALTHY {2}3\/3 up {2}one more loss is safe {2}leader n2/u);
+    await terminal.shows(/HEALTHY {2}3\/3 up {2}one more loss is safe {2}leader n2/u);
     assert.equal(terminal.lines().filter((line) => line.includes("─ Nodes")).length, 1);
     assert.doesNotMatch(terminal.text(), /q quit/u);
   });
@@ -411,7 +411,7 @@ describe("dash: without a terminal", () => {
     });
     assert.equal(await ended, 0);
     await terminal.shows(/✗ down/u);
-    await terminal.shows(/! DEGRADED {2}2\/3 up/u);
+    await terminal.shows(/△ DEGRADED {2}2\/3 up/u);
   });
 
   it("--once exits 4 when no node answers, and shows what was tried", async (t) => {

@@ -53,7 +53,7 @@ export const ELECTION: Episode = {
       [
         "n1",
         "n1 refuses, because it has heard from a leader within the last election timeout and still expects it to be alive.",
-        sent("n1", "n4", "has a leader", "refused"),
+        sent("n1", "n4", "no pre-vote", "refused"),
       ],
       [
         "n4",

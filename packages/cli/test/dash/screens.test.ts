@@ -106,7 +106,7 @@ describe("screens: a cluster under load", () => {
     narration.hear({ kind: "text", text: "Two nodes believe that they lead." });
     const model = SITUATIONS.partitioned({ narration }).press();
     for (const size of SIZES.slice(1)) {
-      assert.match(draw(model, size).join("\n"), /─ Cluster[^]*!!!![^]*─ Story.*\n│ Two nodes/u);
+      assert.match(draw(model, size).join("\n"), /─ Cluster[^]*│7!│7!│[^]*─ Story.*\n│ Two nodes/u);
     }
   });
 

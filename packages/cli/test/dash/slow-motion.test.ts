@@ -97,7 +97,7 @@ test("the sequence page tells requests, refusals and losses apart, and follows t
   const text = at(80, 24, true).join("\n");
   assert.match(text, /<-+ PreVote T8 -+\+/u);
   assert.match(text, /> +3 .* :x-* PreVote T8 \(lost\) /u);
-  assert.match(text, /\+-+ x has a leader -+>/u);
+  assert.match(text, /\+-+ no pre-vote -+>/u);
   assert.match(text, /no trace[^]*\[pre-candidate T7\]/u);
   assert.doesNotMatch(text, /\?(?! help)/u);
   await after("pagedown");
@@ -136,10 +136,7 @@ test("the demo load is refused on a cluster that was not started here", () => {
 test("the report draws a bounded number of elections and one write, with all text escaped", () => {
   const html = sequenceSection([...Array.from({ length: 30 }, () => ELECTION), WRITE, WRITE], NOON);
   assert.equal(html.match(/<svg/gu)?.length, 9);
-  assert.match(
-    html,
-    /Only the last 8 elections[^]*trace is missing[^]*✗ has a leader[^]*>client</u,
-  );
+  assert.match(html, /Only the last 8 elections[^]*trace is missing[^]*no pre-vote[^]*>client</u);
   assert.doesNotMatch(sequenceSection([withHostileText(ELECTION)], NOON), /<script/u);
   assert.match(sequenceSection([], NOON), /no election.*no write/u);
 });

@@ -15,7 +15,7 @@ function startDash(context: TestContext, quorate: LocalQuorate, ...flags: string
 
 /** Writes at the prompt, and finds the value on each page that has to request it. */
 async function writeAndFind(terminal: Tmux, value: string): Promise<void> {
-  await terminal.shows(/✓ HEALTHY {2}1\/1 up/u);
+  await terminal.shows(/HEALTHY {2}1\/1 up/u);
   terminal.type(`w诗=${value}`);
   for (const [key, pattern] of [
     ["Enter", String.raw`entry +\d+ +put 诗=`],
@@ -53,5 +53,5 @@ test("dash: outlives the only node that it was given", { skip }, async (context)
   await terminal.shows(/▸ n2/u);
   await writeAndFind(terminal, "second");
   terminal.press("H", "y");
-  await terminal.shows(/^ ✓ .*(?:heal|fault)/imu);
+  await terminal.shows(/^ · .*(?:heal|fault)/imu);
 });

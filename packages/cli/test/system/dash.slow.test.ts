@@ -17,7 +17,7 @@ async function startDash(context: TestContext, quorate: LocalQuorate): Promise<T
     rows,
     environment: { XDG_STATE_HOME: quorate.stateHome },
   });
-  await terminal.shows(/✓ HEALTHY {2}3\/3 up {2}1 loss safe/u);
+  await terminal.shows(/HEALTHY {2}3\/3 up {2}1 loss safe/u);
   return terminal;
 }
 
@@ -49,7 +49,7 @@ test("dash: on one cluster of three", async (context) => {
       const frame = await quorate.succeed("dash", "--once");
       assert.match(
         frame,
-        /^ demo {2}! DEGRADED {2}2\/3 up {2}no loss safe {2}leader n[12] {2}term \d+/u,
+        /^ demo {2}△ DEGRADED {2}2\/3 up {2}no loss safe {2}leader n[12] {2}term \d+/u,
       );
       assert.match(frame, /^ n3 is down \(connection refused\)$/mu);
       assert.match(frame, /n3 +✗ down/u);
@@ -67,7 +67,7 @@ test("dash: on one cluster of three", async (context) => {
       terminal.resize(120, 40);
       await terminal.shows(/Replicated log/u);
       terminal.resize(60, 16);
-      await terminal.shows(/^ ✓ HEALTHY[^\n]*\n╭─ Nodes ─.*╮$/mu);
+      await terminal.shows(/^ HEALTHY[^\n]*\n╭─ Nodes ─.*╮$/mu);
       terminal.resize(40, 8);
       await terminal.shows(/^leader n\d, term \d+, 3\/3 up/u);
       terminal.resize(...STANDARD);
@@ -109,13 +109,13 @@ test("dash: on one cluster of three", async (context) => {
       terminal.type("\u001B[<0;50;23M");
       await terminal.shows(/colour +\d+ +1 +teal/u);
       await after("1 x y", /n1 +✗ down[^]*r start/u);
-      await after("r", /✓ HEALTHY[^]*started n1/u);
+      await after("r", /HEALTHY[^]*started n1/u);
       // If n1 is the leader, it is cut off, then deposed, and only then cut off for good.
       await after(
         "P Right Enter",
         /leader n[23].*\n Partitioned: \{n1\} \| \{n2 n3\}[^]*n1 +≠ cut off/u,
       );
-      await after("m H y", /✓ HEALTHY[^]*Healed/u);
+      await after("m H y", /HEALTHY[^]*Healed/u);
       await after("c", /n1 +cut off→/u);
       await after("1 Home", /■ FROZEN.* 1\/\d+/u);
       await after("Right", /■ FROZEN.* 2\/\d+/u);
@@ -148,23 +148,23 @@ test("dash: on one cluster of three", async (context) => {
       terminal.press("x");
       await terminal.shows(/kill n3 with SIGKILL.*leaves 2\/3 up: tolerates no failure/u);
       terminal.press("y");
-      await terminal.shows(new RegExp(`✓ killed n3 \\(pid ${pid}, SIGKILL\\)`, "u"));
+      await terminal.shows(new RegExp(`· killed n3 \\(pid ${pid}, SIGKILL\\)`, "u"));
       await terminal.shows(/n3 +✗ down/u);
       terminal.press("r");
-      await terminal.shows(/✓ started n3/u);
-      await terminal.shows(/✓ HEALTHY {2}3\/3 up/u);
+      await terminal.shows(/· started n3/u);
+      await terminal.shows(/HEALTHY {2}3\/3 up/u);
       assert.notEqual(quorate.runFile("n3").pid, pid);
       terminal.press("p", "y");
-      await terminal.shows(/✓ paused n3/u);
+      await terminal.shows(/· paused n3/u);
       await terminal.shows(/n3 +‖ (?:paused|silent)/u);
       terminal.press("p");
-      await terminal.shows(/✓ resumed n3/u);
-      await terminal.shows(/✓ HEALTHY {2}3\/3 up/u);
+      await terminal.shows(/· resumed n3/u);
+      await terminal.shows(/HEALTHY {2}3\/3 up/u);
       terminal.press("w");
       await terminal.shows(/write key=value:/u);
       terminal.type("greeting=hello=world");
       terminal.press("Enter");
-      await terminal.shows(/✓ wrote greeting \(revision 2, /u);
+      await terminal.shows(/· wrote greeting \(revision 2, /u);
       assert.equal(await quorate.succeed("get", "greeting"), "hello=world\n");
       terminal.press("q");
       await assertRestored(terminal, 0);
@@ -188,7 +188,7 @@ test("dash: on one cluster of three", async (context) => {
       inner.diagnostic(
         `down after ${Math.round(downMs)} ms, leader ${Math.round(leaderMs)} ms later`,
       );
-      await terminal.shows(/! DEGRADED {2}2\/3 up {2}no loss safe/u);
+      await terminal.shows(/△ DEGRADED {2}2\/3 up {2}no loss safe/u);
       // A split vote can push an event off any screen, so the test filters for each.
       terminal.type("/down !detected");
       terminal.press("Enter");
@@ -197,7 +197,7 @@ test("dash: on one cluster of three", async (context) => {
       await terminal.shows(/╭─ Nodes/u);
       terminal.type("/leads votes");
       terminal.press("Enter");
-      await terminal.shows(/✓ n\d {2}leads term \d+ with 2 of 3 votes/u);
+      await terminal.shows(/· n\d {2}leads term \d+ with 2 of 3 votes/u);
     },
   );
 });

@@ -26,7 +26,7 @@ test(
       rows: 40,
       environment: { XDG_STATE_HOME: quorate.stateHome },
     });
-    await terminal.shows(/✓ HEALTHY/u);
+    await terminal.shows(/HEALTHY/u);
     terminal.press("l");
     await terminal.shows(/● demo load/u);
     await until("the first keys", async () => (await stored()).count > 1);

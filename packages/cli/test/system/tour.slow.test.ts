@@ -21,13 +21,13 @@ test(
     await terminal.shows(/[ ⠀-⣿]heartbeat /u);
     const skipping = setInterval(() => terminal.press("n"), 500);
     await terminal.shows(/Three things to try/u, TOUR_MS).finally(() => clearInterval(skipping));
-    await terminal.shows(/(?:\[x=2✓\]\[x=4✓\].*){5}/su);
+    await terminal.shows(/(?:x=2✓[^\n]*x=4✓.*){5}/su);
     terminal.press("w", "y", "=", "5", "Enter");
-    await terminal.shows(/(?:\[y=5✓\].*){5}/su);
+    await terminal.shows(/(?:y=5✓.*){5}/su);
     terminal.press("o");
     await terminal.shows(/made n1 time out|! [^\n]*leader/u);
     terminal.press("H", "y");
-    await terminal.shows(/✓ [^\n]*[Hh]eal/u);
+    await terminal.shows(/· [^\n]*[Hh]eal/u);
     terminal.press("x", "y");
     await terminal.shows(/4\/5 up.*killed n1/su);
     terminal.press("q");

@@ -130,7 +130,7 @@ test("lost files: a disk that is short of space closes a deleted snapshot, but n
 test("lost files: a repair waits for the target of a linked snapshot folder", async (t) => {
   const { directory, storage, point } = await change(t, "rm -r snapshots; ln -s target snapshots");
   storage.whenLost((loss) => assert.fail(loss));
-  const reported = new Promise((done) => void storage.whenSnapshotLost(done));
+  const reported = new Promise((done) => storage.whenSnapshotLost(done));
   await storage.snapshots.findLoss();
   const repaired = makeSnapshot(storage, point);
   await reported;

@@ -171,7 +171,7 @@ function momentSection({ cluster, atMs }: Moment, startMs: number): string {
       { rows: view.rows, selectedId: null },
       { columns: LOG_COLUMNS, hasLog: false },
       paint,
-    ),
+    ).lines,
     ...logPanel(view, { rows: view.rows, selectedId: null }, LOG_COLUMNS, paint),
   ];
   return `<h2>${title}</h2><p>${escapeMarkup(view.report.reasons.join("; "))}</p>${svgOf(lines, LOG_COLUMNS, title)}`;

@@ -1,7 +1,7 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { leaderStatus } from "../../cluster/health/node-health.ts";
 import { unknownEntries } from "../../dash-state/recent-entries.ts";
-import { logWindow } from "../widgets/log-strip.ts";
+import { entriesPerCell } from "../log-grid/logs.ts";
 import type { Dashboard } from "./dashboard.ts";
 
 const PAUSE_MS = 200;
@@ -31,7 +31,7 @@ export class EntryReader {
     const count = unknownEntries(entries, status);
     if (count === 0 || this.#nowMs() < this.#nextReadMs) return;
     // Under a heavy load, single entries are not drawn.
-    if (logWindow(this.#dashboard.model().view.scale, 1).step > 1) this.#pause(RETRY_MS);
+    if (entriesPerCell(this.#dashboard.model().view.scale, 1) > 1) this.#pause(RETRY_MS);
     else void this.#read(report.leader.address, count, status.lastLogIndex);
   }
 

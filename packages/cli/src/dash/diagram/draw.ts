@@ -2,22 +2,18 @@ import type { Paint, Tone } from "../text/paint.ts";
 import { Canvas, cellAt, cellsOf, type Point, type Rect } from "./canvas.ts";
 import { type Layout, layOut } from "./layout.ts";
 import { drawLinks, labelLinks } from "./links.ts";
-import { drawClient, drawNode, shorten } from "./node-box.ts";
+import { drawClient, drawNode } from "./node-box.ts";
+import { shorten } from "./spans.ts";
 import type { Scene, SceneMessage, SceneSide } from "./scene.ts";
 import { arrowOf, cellAlong, drawPath, mark, type Path, pathBetween } from "./path.ts";
 
-const LOOKS: Readonly<Record<SceneMessage["verdict"], { sign: string; tone: Tone }>> = {
-  request: { sign: "", tone: "accent" },
-  granted: { sign: "✓ ", tone: "leader" },
-  refused: { sign: "✗ ", tone: "bad" },
-  lost: { sign: "lost: ", tone: "bad" },
-};
+const TONES = { request: "accent", granted: "leader", refused: "bad", lost: "bad" } as const;
 
 /** A label that would be more columns than this from its arrow gives way to its short form. */
 const LABEL_REACH = 9;
 
 /** How far a lost message gets. */
-const LOST_AT = 0.6;
+export const LOST_AT = 0.6;
 
 /** Draws exactly `size.rows` painted lines of `size.columns`; null if the scene does not fit. */
 export function diagramLines(
@@ -60,7 +56,7 @@ function drawSides(canvas: Canvas, scene: Scene, { regions }: Layout): void {
     if (before !== undefined) drawWall(canvas, Math.floor((before.x + before.width + x) / 2));
     if (side === null) continue;
     const texts = side.hasQuorum
-      ? ["✓ this side has a quorum", "✓ quorum"]
+      ? ["this side has a quorum", "quorum"]
       : ["✗ no quorum: cannot commit", "✗ no quorum", "✗ no quor."];
     const text = texts.find(({ length }) => length <= width) ?? "✗";
     const start = { x: x + Math.floor((width - text.length) / 2), y: 0 };
@@ -78,7 +74,7 @@ function drawWall(canvas: Canvas, x: number): void {
 function drawSummary(canvas: Canvas, sides: readonly SceneSide[]): void {
   if (sides.length === 0) return;
   const quorum = sides.find(({ hasQuorum }) => hasQuorum);
-  const verdict = quorum === undefined ? "✗ no quorum" : `✓ quorum: ${quorum.nodes.join(" ")}`;
+  const verdict = quorum === undefined ? "✗ no quorum" : `quorum: ${quorum.nodes.join(" ")}`;
   const text = shorten(`${sides.length} sides, ${verdict}`, canvas.width);
   const x = Math.floor((canvas.width - cellsOf(text).length) / 2);
   canvas.write({ x, y: 0 }, text, quorum === undefined ? "bad" : "warning");
@@ -97,16 +93,13 @@ function arrowFor(message: SceneMessage, layout: Layout): Arrow[] {
   );
   if (from === undefined || to === undefined) return [];
   const path = pathBetween(from, to);
-  const routine = message.verdict === "request" ? "good" : "dim";
-  const tone = message.isRoutine === true ? routine : LOOKS[message.verdict].tone;
-  return [
-    {
-      message,
-      path,
-      middle: cellAlong(path, 0.5) ?? from,
-      tone: message.from === null || message.to === null ? "latency" : tone,
-    },
-  ];
+  return [{ message, path, middle: cellAlong(path, 0.5) ?? from, tone: messageTone(message) }];
+}
+
+export function messageTone({ from, to, verdict, isRoutine }: SceneMessage): Tone {
+  if (from === null || to === null) return "latency";
+  if (isRoutine === true) return verdict === "request" ? "good" : "dim";
+  return TONES[verdict];
 }
 
 /** Draws a message as an arrow that grows from its sender. */
@@ -124,7 +117,7 @@ function labelArrow(
   { message, middle, tone }: Arrow,
   taken: readonly Point[],
 ): void {
-  const sign = message.isRoutine === true ? "" : LOOKS[message.verdict].sign;
+  const sign = message.verdict === "lost" ? "lost: " : "";
   const short = sign + (message.shortLabel ?? message.label);
   const attempts = [
     { text: sign + message.label, reach: LABEL_REACH },

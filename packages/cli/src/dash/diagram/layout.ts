@@ -21,13 +21,12 @@ const BOXES: readonly BoxSize[] = [
   { width: 9, height: 1, gap: { x: 1, y: 0 } },
 ];
 
-/** These must hold a log, so they give up the space between them before their width. */
+/** These must hold a count, so they give up the space between them before their width. */
 const MOVING_BOXES: readonly BoxSize[] = [
-  { width: 29, height: 5, gap: { x: 12, y: 3 } },
-  { width: 24, height: 4, gap: { x: 12, y: 3 } },
-  { width: 21, height: 4, gap: { x: 6, y: 3 } },
-  { width: 21, height: 4, gap: { x: 3, y: 1 } },
-  { width: 15, height: 4, gap: { x: 2, y: 1 } },
+  { width: 29, height: 4, gap: { x: 12, y: 3 } },
+  { width: 27, height: 3, gap: { x: 12, y: 2 } },
+  { width: 21, height: 3, gap: { x: 6, y: 2 } },
+  { width: 21, height: 3, gap: { x: 3, y: 1 } },
   ...BOXES.filter(({ height }) => height < 4),
 ];
 

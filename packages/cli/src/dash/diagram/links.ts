@@ -150,7 +150,7 @@ function faultStyle({ a, b, there, back }: Pair): LineStyle | null {
     tone: "warning",
     ...(there?.isReplicating === true ? { towards: b } : {}),
     ...(back?.isReplicating === true ? { towards: a } : {}),
-    labels: [describe(" loss"), describe(""), troubleOf(first, ""), "!"],
+    labels: [describe(" loss"), describe(""), troubleOf(first, ""), "△"],
   };
 }
 
@@ -167,7 +167,7 @@ function voteStyle({ a, b }: Pair): LineStyle | null {
     (node) => node.votes?.from.includes((node === a ? b : a).id) === true,
   );
   if (candidate === undefined) return null;
-  const labels = [candidate.role === "preCandidate" ? "✓ pre-vote" : "✓ vote", "✓"];
+  const labels = [candidate.role === "preCandidate" ? "pre-vote" : "vote", "■"];
   return { rank: RANKS.vote, stroke: "solid", tone: "good", towards: candidate, labels };
 }
 

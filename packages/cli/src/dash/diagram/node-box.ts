@@ -1,7 +1,8 @@
-import { count, printable, truncate } from "../text/format.ts";
+import { count } from "../text/format.ts";
 import type { Tone } from "../text/paint.ts";
-import { type Canvas, cellsOf, type Ink, type Point, type Rect } from "./canvas.ts";
-import { logCells, type Span, widthOfSpans } from "./entry-cells.ts";
+import { type Canvas, cellsOf, type Ink, type Rect } from "./canvas.ts";
+import { shorten, type Span, widthOfSpans, writeSpans } from "./spans.ts";
+import { tallyVariants } from "./tally.ts";
 import type { SceneNode, Workings } from "./scene.ts";
 
 interface Look {
@@ -21,7 +22,7 @@ const LOOKS: Readonly<Record<SceneNode["role"], Look>> = {
   leader: { glyph: "★", words: ["LEADER"], tone: "leader", frame: DOUBLE },
   deposedLeader: {
     glyph: "☆",
-    words: ["deposed LEADER", "old LEADER", "deposed"],
+    words: ["deposed LEADER", "old LEADER", "LEADER"],
     tone: "bad",
     frame: DOUBLE,
   },
@@ -52,9 +53,7 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   const edge = tone === "plain" ? (node.isFocus ? "accent" : "dim") : tone;
   drawFrame(canvas, rect, frame, edge);
   drawTitle(canvas, node, rect);
-  if (node.workings !== undefined && rect.height > 3) {
-    return drawWorkings(canvas, node, node.workings, rect);
-  }
+  if (node.workings !== undefined) return drawWorkings(canvas, node, node.workings, rect);
   const margin = rect.width >= 18 ? 2 : 1;
   const width = rect.width - 2 * margin;
   const body = bodyOf(node, width, rect.height - 2);
@@ -73,50 +72,37 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   writeSpans(canvas, start, [...timer, ...label], rect.width - 2);
 }
 
-/** A slow node's role, what it is counting and its log, with its timer in the bottom edge. */
-function drawWorkings(
-  canvas: Canvas,
-  node: SceneNode,
-  { log, timer, tally }: Workings,
-  rect: Rect,
-): void {
+/** A slow node's role and what it is counting, with its timer in the bottom edge. */
+function drawWorkings(canvas: Canvas, node: SceneNode, { tally }: Workings, rect: Rect): void {
   const margin = rect.width > 21 ? 2 : 1;
   const width = rect.width - 2 * margin;
   const role = roleOf(node, width, false);
-  const isTall = rect.height > 4;
+  const isTall = rect.height > 3;
   const room = isTall ? width : width - widthOfSpans(role) - 1;
-  const detail = countsOf(node, tally).find((spans) => widthOfSpans(spans) <= room) ?? [];
-  const head: Span[][] = isTall ? [role, detail] : [[...role, [" ", "plain"], ...detail]];
-  for (const [row, spans] of [...head, logCells(log, width)].entries()) {
+  const details = tally === null ? remarksOn(node) : tallyVariants(tally);
+  const detail = details.find((spans) => widthOfSpans(spans) <= room) ?? [];
+  const rows: Span[][] = isTall ? [role, detail] : [[...role, [" ", "plain"], ...detail]];
+  for (const [row, spans] of rows.entries()) {
     writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
   }
-  if (timer === null) return;
-  const seconds = ` ${Math.ceil(timer.leftMs / 1000)}s `;
-  const share = Math.min(1, timer.leftMs / timer.longestMs);
-  const bar = "━".repeat(Math.ceil(share * (rect.width - 7)));
   const start = { x: rect.x + 1, y: rect.y + rect.height - 1 };
-  writeSpans(canvas, start, [[bar + seconds, share < 0.25 ? "warning" : "good"]], rect.width - 2);
+  writeSpans(canvas, start, timerBar(node, rect.width - 2), rect.width - 2);
 }
 
-/** Ways to show the votes or copies that a node has, or else its own vote. Longest first. */
-function countsOf({ votedFor, note, role, id }: SceneNode, tally: Workings["tally"]): Span[][] {
-  if (tally === null) {
-    if (note !== null) return [[[note, "warning"]]];
-    if (role !== "follower" || votedFor === null || votedFor === id) return [];
-    return ["voted for ", "voted "].map((words) => [[words + votedFor, "dim"]]);
-  }
-  const { count: granted, needed, of } = tally;
-  const counted = `${granted} ${granted === 1 ? { votes: "vote", copies: "copy", confirmations: "confirmation" }[of] : of}`;
-  const ballots: Span[] = [
-    ["■".repeat(granted), "good"],
-    ["□".repeat(Math.max(0, needed - granted)), "dim"],
-  ];
-  return [
-    [...ballots, [` ${counted}${granted < needed ? `, needs ${needed}` : ": majority"}`, "bold"]],
-    [...ballots, [` ${counted}`, "bold"]],
-    [[counted, granted < needed ? "bold" : "leader"]],
-    ballots,
-  ];
+/** What is left of a slow node's election timeout. */
+export function timerBar({ workings }: SceneNode, width: number): Span[] {
+  const timer = workings?.timer ?? null;
+  if (timer === null) return [];
+  const share = Math.min(1, Math.max(0, timer.leftMs / timer.longestMs));
+  const bar = "━".repeat(Math.ceil(share * (width - 5)));
+  return [[`${bar} ${Math.ceil(timer.leftMs / 1000)}s `, share < 0.25 ? "warning" : "good"]];
+}
+
+/** Ways to show a node's note, or else its vote. Longest first. */
+export function remarksOn({ votedFor, note, role, id }: SceneNode): Span[][] {
+  if (note !== null) return [[[note, "warning"]]];
+  if (role !== "follower" || votedFor === null || votedFor === id) return [];
+  return ["voted for ", "voted "].map((words) => [[words + votedFor, "dim"]]);
 }
 
 /** Draws the client of a write. */
@@ -149,7 +135,7 @@ function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void
 }
 
 /** The term of an unavailable node is only the last that it reported. */
-function termInk({ role, term }: SceneNode): Ink {
+export function termInk({ role, term }: SceneNode): Ink {
   const { frame } = LOOKS[role];
   if (term === null || frame === DASHED) return "dim";
   return { term, fill: frame === DOUBLE ? "solid" : "open" };
@@ -163,7 +149,7 @@ function bodyOf(node: SceneNode, width: number, rows: number): (readonly Span[])
   return [...body, timer.length === 0 ? [] : [["timer ", "dim"] as const, ...timer]].slice(0, rows);
 }
 
-function roleOf(node: SceneNode, width: number, hasTally: boolean): Span[] {
+export function roleOf(node: SceneNode, width: number, hasTally: boolean): Span[] {
   const { glyph, words, tone } = LOOKS[node.role];
   if (node.role === "follower" && node.member !== "voter") {
     return [[`${MEMBER_GLYPHS[node.member]} ${node.member}`, tone]];
@@ -199,7 +185,7 @@ function logOf({ lastIndex, commitIndex }: SceneNode, width: number): Span[] {
   if (lastIndex === null || commitIndex === null) return [];
   const [last, commit] = [count(lastIndex, 6), count(commitIndex, 6)];
   const long = `log ${last} commit ${commit}`;
-  return [[long.length <= width ? long : `log ${last} ✓${commit}`, "dim"]];
+  return [[long.length <= width ? long : `commit ${commit}`, "dim"]];
 }
 
 function timerOf({ electionTimer }: SceneNode, width: number, spent: Ink): Span[] {
@@ -240,24 +226,11 @@ function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect
   }
 }
 
-/** Sanitizes `text`, and truncates it to at most `width` cells. */
-export function shorten(text: string, width: number): string {
-  const cells = cellsOf(text);
-  return cells.length <= width ? text : truncate(printable(cells.join("")), width);
-}
-
 /** Long names usually differ at their ends, as in `quorate-0`, so they lose their middles. */
-function nameOf({ id }: SceneNode, width: number): string {
+export function nameOf({ id }: SceneNode, width: number): string {
   const cells = cellsOf(id);
   if (cells.length <= width) return id;
   const tail = cells.slice(-Math.max(2, Math.floor(width / 2)));
   const head = width - tail.length;
   return (head > 0 ? shorten(id, head) : "") + tail.join("");
-}
-
-function writeSpans(canvas: Canvas, start: Point, spans: readonly Span[], width: number): void {
-  let { x } = start;
-  for (const [text, ink] of spans) {
-    x = canvas.write({ x, y: start.y }, shorten(text, start.x + width - x), ink);
-  }
 }

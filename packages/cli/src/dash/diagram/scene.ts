@@ -57,7 +57,7 @@ export interface SceneNode {
 export interface Workings {
   /** The end of its log, without gaps. A node that is down keeps its log. */
   readonly log: readonly SceneEntry[];
-  /** The last entry that its snapshot stands for. Entries that are still in `log` are drawn too. */
+  /** The last entry that its snapshot stands for. */
   readonly snapshot?: { readonly index: number; readonly term: number } | null;
   /** Only on a leader: the next entry that it will send to each follower. */
   readonly nextIndex?: ReadonlyMap<NodeId, number>;

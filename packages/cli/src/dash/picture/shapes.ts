@@ -65,6 +65,7 @@ const SINGLES: Readonly<Record<string, readonly [Pen, string]>> = {
   "╗": ["light", "m6 16v-10h-6m0 4h2v6"],
   "╚": ["light", "m2 0v10h6m0-4h-2v-6"],
   "╝": ["light", "m6 0v10h-6m0-4h2v-6"],
+  "▷": ["light", "m1 4l6 4-6 4z"],
   "►": ["area", "m0 3l9 5-9 5z"],
   "◄": ["area", "m8 3l-9 5 9 5z"],
   "▲": ["area", "m-1 12l5-9 5 9z"],

@@ -8,7 +8,7 @@ import { type ColourDepth, createPaint, type Paint } from "../text/paint.ts";
 import { comparePage, logPage } from "./log-page.ts";
 import { helpLines } from "./help.ts";
 import { eventsPage, historyPage, keysPage } from "./list-pages.ts";
-import { hasLivePage, livePage } from "./live-page.ts";
+import { hasLivePage, livePage, shownScene } from "./live-page.ts";
 import { nodePage } from "./node-page.ts";
 import { feedPanel, nodesPage } from "./nodes-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
@@ -19,6 +19,7 @@ import { speedPage } from "./speed-page.ts";
 import { TABS, type UiState } from "../controls/ui-state.ts";
 import { footerLine, statusLine } from "../widgets/footer.ts";
 import { headerLine } from "../widgets/header.ts";
+import { sceneState, sceneSummary } from "../widgets/scene-header.ts";
 
 /** From this height the second line is always there, so that a fault does not shift the page. */
 const SUMMARY_MIN_ROWS = 30;
@@ -130,7 +131,9 @@ function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readon
 }
 
 function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
+  const scene = shownScene(model);
   const facts = {
+    state: scene === null ? undefined : sceneState(scene),
     clusterName: model.clusterName,
     frozenAtMs: model.ui.frozen?.atMs ?? null,
     position: model.position,
@@ -148,6 +151,8 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   if (!isTall && (!isFirstPage || hasLivePage(model))) return [];
   // The statuses of one moment would contradict most steps of a replay.
   if (ui.mode === "slow") return [""];
+  const scene = shownScene(model);
+  if (scene !== null) return [sceneSummary(scene, size.columns, paint)];
   const { reasons, quorum } = view.report;
   const isKnown = view.health !== "connecting" && narration?.isSimulated !== true;
   if (isKnown && reasons.length > 0) {
@@ -159,8 +164,12 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   if (!isKnown || leader === null) return [""];
   const keys = `${count(leader.keyCount, 7)} ${leader.keyCount === 1 ? "key" : "keys"}`;
   const commitIndex = Math.max(leader.commitIndex, lastCommitEvent(model));
-  const text = ` quorum: ${quorum} ${quorum === 1 ? "vote" : "votes"} · committed up to entry ${commitIndex} · ${keys}`;
+  const text = ` quorum: ${votesText(quorum)} · committed up to entry ${commitIndex} · ${keys}`;
   return [paint.tone("dim", truncate(text, size.columns))];
+}
+
+function votesText(votes: number): string {
+  return `${votes} ${votes === 1 ? "vote" : "votes"}`;
 }
 
 /** A commit's event arrives before the status that includes it. */

@@ -1,5 +1,6 @@
 import { fit, widthOf } from "../text/format.ts";
 import { KEYMAP, keyLabel } from "../controls/keymap.ts";
+import { LOG_SYMBOLS } from "../log-grid/legend.ts";
 import { beside, panel, shares } from "../widgets/layout.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 import type { ScreenSize } from "./model.ts";
@@ -39,24 +40,20 @@ const SYMBOLS: readonly Section[] = [
     items: [
       ["▸n1 T7", "accent", "the selected node; its term"],
       ["━━━── ▆", "good", "what is left of the election timeout"],
-      ["■■□", "good", "votes granted, and still needed"],
+      ["■■□", "good", "votes or copies, and those missing"],
       ["⠒⠒⠒►", "good", "replication; messages per second"],
       ["⠂⠂⠂⠂", "frame", "connected, but idle"],
       ["+50ms", "warning", "a delayed link; 10% is packet loss"],
       ["✗n1→n2", "bad", "a link that is cut in this direction"],
-      ["╏", "bad", "a partition; ✓ marks the quorum"],
+      ["╏", "bad", "a partition"],
     ],
   },
   {
     title: "Log",
     items: [
-      ["7 ━", "plain", "committed; last digit of its term"],
-      ["7", "dim", "grey: bookkeeping, such as a no-op"],
-      ["⁷ ╌", "bold", "not yet committed (━ ╌ under load)"],
-      ["!", "bad", "conflicts with the leader's entry"],
-      ["· ░", "dim", "missing; compacted or not reported"],
+      ["│7 x=1│", "plain", "an entry: its term and its command"],
+      ...LOG_SYMBOLS,
       ["MATCH", "dim", "the leader knows it has this entry"],
-      ["NEXT", "dim", "the leader sends it this entry next"],
     ],
   },
   {

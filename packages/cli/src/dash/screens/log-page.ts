@@ -1,7 +1,7 @@
 import type { DescribedEntry } from "@quorate/wire";
 import { FRAME_ROWS, grid, note, panel } from "../widgets/layout.ts";
 import { logPanel } from "../widgets/log-panel.ts";
-import { termIn } from "../widgets/log-strip.ts";
+import { termIn } from "../log-grid/logs.ts";
 import type { Paint } from "../text/paint.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 import { timeOfDay } from "../text/format.ts";
@@ -33,6 +33,7 @@ export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint
     {
       rows: visibleRows(model, Math.max(1, rows - RESERVED_ROWS)),
       selectedId: model.selected?.id ?? null,
+      hasCommands: true,
     },
     columns,
     paint,

@@ -8,7 +8,8 @@ import { graphGrid, highestOf } from "../widgets/graph.ts";
 import { latestEntries } from "../widgets/latest-entries.ts";
 import { beside, FRAME_ROWS, note, panel } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
-import { logPanel, shortLogLegend } from "../widgets/log-panel.ts";
+import { legendFooter } from "../log-grid/legend.ts";
+import { logPanel } from "../widgets/log-panel.ts";
 import { nodeTable, type TableRows } from "../widgets/node-table.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 import {
@@ -62,7 +63,12 @@ function roomyTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly 
   const table = tablePanel(model, all, { columns: right, hasLog: false }, paint);
   const isStory = model.narration !== null;
   // A story needs the height, and its logs are short enough to go beside the diagram.
-  const logs = logPanel(model.view, all, isStory ? right : size.columns, paint);
+  const logs = logPanel(
+    model.view,
+    { ...all, hasCommands: model.hasKeys },
+    isStory ? right : size.columns,
+    paint,
+  );
   const rows = isStory
     ? Math.max(table.length + logs.length, Math.round(size.rows * 0.5))
     : Math.min(Math.round(size.rows * 0.56), size.rows - logs.length - EVENTS_MIN_ROWS - 1);
@@ -141,15 +147,14 @@ function tablePanel(
   paint: Paint,
 ): readonly string[] {
   const { length } = shown.rows;
-  const about = layout.hasLog ? "LOG shows the term of each entry" : "";
+  const table = nodeTable(view, shown, { ...layout, columns: layout.columns - 2 }, paint);
+  const about = layout.hasLog ? `LOG: ${table.caption}` : "";
   const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : about;
   const size = { columns: layout.columns, rows: length + TABLE_ROWS + (layout.spare ?? 0) };
   const footer = layout.hasLog
-    ? ` ${shortLogLegend(view, size.columns - 5, paint)} `
+    ? legendFooter(table.signs, size.columns, paint)
     : paint.tone("dim", " LAG entries behind  RTT round trip  ♥ heartbeat interval ");
-  return panel({ title: "Nodes", caption, footer }, size, paint, ({ columns }) =>
-    nodeTable(view, shown, { columns, hasLog: layout.hasLog }, paint),
-  );
+  return panel({ title: "Nodes", caption, footer }, size, paint, () => table.lines);
 }
 
 /** The cluster diagram, or null if it does not fit. */

@@ -128,7 +128,7 @@ function arrowRow(layout: Layout, arrow: Arrow): Row {
   const direction = Math.sign(to - from);
   row.put(left + 1, (isLost ? "╌" : "─").repeat(Math.max(0, right - left - 1)), tone);
   row.put(from, direction > 0 ? "├" : "┤", tone);
-  row.put(to - direction, isLost ? "×" : direction > 0 ? "►" : "◄", tone);
+  row.put(to - direction, isLost ? "✗" : direction > 0 ? "►" : "◄", tone);
   const label = arrowText(arrow);
   const inside = right - left - 3;
   // A label that is longer than its arrow goes beside it, unless there is even less room there.

@@ -83,11 +83,10 @@ export function offsetText({ offsetMs }: Step): string {
   return offsetMs < 10_000 ? `+${Math.round(offsetMs)} ms` : `+${Math.round(offsetMs / 1000)} s`;
 }
 
-/** A message's label with its verdict, which is thus readable without colour or line style. */
+/** A message's label. A loss is named, so that it is readable without colour or line style. */
 export function arrowText({ label, verdict }: Pick<Message, "label" | "verdict">): string {
   const text = printable(label);
-  if (verdict === "lost") return `${text} (lost)`;
-  return verdict === "request" ? text : `${verdict === "granted" ? "✓" : "✗"} ${text}`;
+  return verdict === "lost" ? `${text} (lost)` : text;
 }
 
 /** The episode as numbered sentences, for pipes and screen readers. */

@@ -44,7 +44,7 @@ function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): r
     Math.min(longest, size.rows - 2 - Math.min(1, episode.gaps.length)),
   );
   const gaps = wrapped(
-    episode.gaps.map(({ text }) => `! ${text}`),
+    episode.gaps.map(({ text }) => `△ ${text}`),
     columns,
     Math.max(1, size.rows - 2 - sentenceRows),
   );

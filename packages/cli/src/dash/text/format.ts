@@ -5,7 +5,7 @@ import { formatBytes } from "@quorate/wire/text";
  * ASCII and the dashboard's own glyphs, which all take one column. Measuring other text needs
  * grapheme segmentation, which is too slow for every line of every frame.
  */
-const NARROW = /^[ -~·×±§²³¹–—…‖⁰⁴-⁹←-↓≠─-◔★☆♥✓✗\u2800-\u28FF]*$/u;
+const NARROW = /^[ -~·×±§–—…‖←-↓≠─-◔★☆♥✓✗\u2800-\u28FF]*$/u;
 
 /** It has a group, so that `split` keeps the codes. */
 export const COLOUR_CODE: RegExp = new RegExp(

@@ -28,9 +28,9 @@ function subjectColumns(line: FeedLine): number {
   return Math.min(12, Math.max(3, widthOf(line.subject ?? CLUSTER_SUBJECT)));
 }
 
-/** The symbol for a severity, readable without colour. */
+/** The symbol for a severity, readable without colour. `✓` and `!` belong to the logs. */
 export function severityGlyph(severity: EventSeverity): string {
-  return { info: "·", good: "✓", warning: "!", bad: "✗" }[severity];
+  return { info: "·", good: "·", warning: "△", bad: "✗" }[severity];
 }
 
 /** The tone that goes with {@link severityGlyph}. */

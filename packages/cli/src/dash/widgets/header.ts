@@ -12,6 +12,8 @@ export interface HeaderFacts {
   readonly position: string;
   readonly isReplay: boolean;
   readonly readOnly: boolean;
+  /** Replaces what the statuses say, on a page that is drawn from traces. */
+  readonly state?: readonly Part[] | undefined;
 }
 
 /** The first line: cluster name, health, nodes up, leader and time. */
@@ -21,22 +23,15 @@ export function headerLine(
   columns: number,
   paint: Paint,
 ): string {
-  const [tone, health] = healthWord(view);
   const name = [facts.clusterName, facts.readOnly ? "read-only" : ""].filter((text) => text !== "");
   const names = name.map((text): Part => ({ text, tone: "bold" }));
-  const state: readonly Part[] = [
-    { text: health, tone },
-    ...countParts(view, columns).map((text): Part => ({
-      text,
-      tone: text.startsWith("leader ") ? "leader" : "plain",
-    })),
-  ];
+  const state = facts.state ?? reportedState(view, columns);
   const security = securityParts(view);
   const clock = clockWord(view, facts);
   const short = facts.frozenAtMs === null ? "● LIVE" : `${stillWord(facts)} ${facts.position}`;
   const shortest = facts.frozenAtMs === null ? "" : short;
   // Use the first variant that fits. Each drops less important parts.
-  const variants: readonly (readonly [readonly Part[], string])[] = [
+  const variants: readonly Variant[] = [
     [[{ text: "quorate", tone: "accent" }, ...names, ...state, ...security], clock],
     [[...names, ...state, ...security], clock],
     [[...names, ...state, ...security], short],
@@ -48,22 +43,39 @@ export function headerLine(
     [state, clock],
     ...state.map((_, drop) => [state.slice(0, state.length - drop), shortest] as const),
   ];
+  return firstThatFits(variants, columns, paint);
+}
+
+function reportedState(view: ClusterView, columns: number): Part[] {
+  const [tone, health] = healthWord(view);
+  return [
+    { text: health, tone },
+    ...countParts(view, columns).map((text): Part => ({
+      text,
+      tone: text.startsWith("leader ") ? "leader" : "plain",
+    })),
+  ];
+}
+
+type Variant = readonly [parts: readonly Part[], right: string];
+
+export function firstThatFits(variants: readonly Variant[], columns: number, paint: Paint): string {
   for (const [parts, right] of variants) {
     const line = joinParts(parts, right, columns, paint);
     if (line !== null) return line;
   }
-  return paint.tone(tone, fit(` ${health}`, columns));
+  return fit(` ${variants.at(-1)?.[0][0]?.text ?? ""}`, columns);
 }
 
-interface Part {
+export interface Part {
   readonly text: string;
   readonly tone: Tone;
 }
 
 const WARNING_WORDS: Readonly<Record<SecurityWarning["code"], string>> = {
-  plaintext: "! PLAINTEXT",
-  noAuthentication: "! NO AUTH",
-  certificateExpiry: "! CERT EXPIRES",
+  plaintext: "△ PLAINTEXT",
+  noAuthentication: "△ NO AUTH",
+  certificateExpiry: "△ CERT EXPIRES",
 };
 
 /** Nothing for plaintext on loopback. `quorate status` explains the warnings. */
@@ -96,13 +108,13 @@ function healthWord(view: ClusterView): readonly [Tone, string] {
     case "unreachable":
       return ["bad", "✗ UNREACHABLE"];
     case "waiting":
-      return ["warning", "! WAITING"];
+      return ["warning", "△ WAITING"];
     case "healthy":
-      return ["good", "✓ HEALTHY"];
+      return ["good", "HEALTHY"];
     case "degraded":
-      return ["warning", "! DEGRADED"];
+      return ["warning", "△ DEGRADED"];
     case "noLeader":
-      return ["warning", `! NO LEADER ${(view.noLeaderForMs / 1000).toFixed(1)} s`];
+      return ["warning", `△ NO LEADER ${(view.noLeaderForMs / 1000).toFixed(1)} s`];
     case "noQuorum":
       return ["bad", "✗ NO QUORUM"];
   }

@@ -1,6 +1,9 @@
-import { count, fit, paintedWidthOf, printable, widthOf } from "../text/format.ts";
+import { count, fit, printable, widthOf } from "../text/format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
-import { logStrip, type LogWindow, logWindow, superscriptOf } from "./log-strip.ts";
+import { latestColumns } from "../log-grid/columns.ts";
+import { gridLines } from "../log-grid/grid.ts";
+import { legendFooter } from "../log-grid/legend.ts";
+import { entriesPerCell, statusLogs } from "../log-grid/logs.ts";
 import type { Paint } from "../text/paint.ts";
 import { panel } from "./layout.ts";
 
@@ -8,6 +11,8 @@ import { panel } from "./layout.ts";
 export interface LogRows {
   readonly rows: readonly NodeRow[];
   readonly selectedId: string | null;
+  /** Off by default, because a frame for a bug report must not contain values. */
+  readonly hasCommands?: boolean;
 }
 
 const FIGURE_COLUMNS = 8;
@@ -25,16 +30,17 @@ const FIGURES_MIN_COLUMNS = 78;
 /** All logs aligned by index, below a ruler and above their legend. As tall as it needs to be. */
 export function logPanel(
   view: ClusterView,
-  { rows, selectedId }: LogRows,
+  shown: LogRows,
   columns: number,
   paint: Paint,
 ): readonly string[] {
+  const { rows, selectedId } = shown;
   const nameColumns = Math.max(2, ...rows.map((row) => Math.min(12, widthOf(row.id))));
   const figures = columns >= FIGURES_MIN_COLUMNS ? Object.entries(FIGURES) : [];
   const stripColumns = columns - nameColumns - 6 - figures.length * FIGURE_COLUMNS;
-  const window = logWindow(view.scale, stripColumns);
+  const grid = statusGrid(view, shown, stripColumns, paint);
   const headings = figures.map(([title]) => title.padStart(FIGURE_COLUMNS)).join("");
-  const strips = rows.map((row) => {
+  const strips = rows.map((row, at) => {
     const { status, isStale } = row;
     const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
     const name = `${marker}${paint.tone(isStale ? "dim" : "plain", fit(row.id, nameColumns))} `;
@@ -43,76 +49,38 @@ export function logPanel(
       return name + paint.tone("dim", fit(why, columns - nameColumns - 6));
     }
     const cells = figures.map(([, of]) => figureText(of(row))).join("");
-    const strip = logStrip({ status, scale: view.scale, window }, isStale, paint);
+    const strip = grid.lines[at + 1] ?? "";
     return name + strip + paint.tone(isStale ? "dim" : "plain", cells);
   });
-  const legend = logLegend(view, columns - 6, paint);
   const lines = [
-    paint.tone("dim", "index".padEnd(nameColumns + 3) + ruler(window) + headings),
+    paint.tone("dim", "index".padEnd(nameColumns + 3)) +
+      (grid.lines[0] ?? "") +
+      paint.tone("dim", headings),
     ...strips,
-    ...legend.slice(0, -1).map((line) => `  ${line}`),
   ];
   const heading = {
     title: "Replicated log",
-    caption:
-      window.step === 1
-        ? `a digit is an entry and shows its term${view.scale.entries.size > 0 ? "; grey is bookkeeping" : ""}`
-        : `${window.step} entries per column`,
-    footer: ` ${legend.at(-1) ?? ""} `,
+    caption: grid.caption,
+    footer: legendFooter(grid.signs, columns, paint),
   };
   return panel(heading, { columns, rows: lines.length + 2 }, paint, () => lines);
 }
 
+/** The grid of the logs that the statuses report, and what one of its boxes stands for. */
+export function statusGrid(
+  { scale }: ClusterView,
+  { rows, hasCommands = false }: Omit<LogRows, "selectedId">,
+  width: number,
+  paint: Paint,
+): ReturnType<typeof gridLines> & { readonly caption: string } {
+  const logs = statusLogs(rows, scale);
+  const step = entriesPerCell(scale, width);
+  const detail = hasCommands ? "commands" : "terms";
+  const columns = latestColumns(logs, { lastIndex: scale.lastIndex, step, detail }, width);
+  const caption = step === 1 ? "a box shows an entry's term" : `a box is ${step} entries`;
+  return { ...gridLines(logs, columns, width, paint), caption };
+}
+
 function figureText(index: number | undefined): string {
   return (index === undefined ? "-" : count(index, FIGURE_COLUMNS - 1)).padStart(FIGURE_COLUMNS);
-}
-
-/** Round indexes. The tick before each number is in the column of that entry. */
-function ruler({ from, to, step, columns }: LogWindow): string {
-  const least = step * (String(to).length + 6);
-  const unit = 10 ** Math.floor(Math.log10(least));
-  const interval = unit * ([1, 2, 5].find((factor) => factor * unit >= least) ?? 10);
-  let text = from === 1 ? "╷1" : "";
-  for (let index = Math.ceil(from / interval) * interval; index <= to; index += interval) {
-    const longer = `${text.padEnd(Math.ceil((index - from) / step))}╷${index}`;
-    if (index > 1 && longer.length <= columns) text = longer;
-  }
-  return text.padEnd(columns);
-}
-
-/** The symbols of a strip, with the newest entry's term as the example, and what they mean. */
-function symbolsOf({ rows, scale }: ClusterView, paint: Paint) {
-  const term = Math.max(1, ...rows.map(({ status }) => status?.lastLogTerm ?? 0));
-  const isBand = logWindow(scale, 1).step > 1;
-  return [
-    [paint.term(term, isBand ? "━" : String(term % 10), "open"), "committed", null],
-    [paint.tone("bold", isBand ? "╌" : superscriptOf(term)), "not yet committed", "uncommitted"],
-    [paint.tone("bad", "!"), "conflicts with the leader's", "conflict"],
-    [paint.tone("dim", "·"), "missing", "missing"],
-    [paint.tone("frame", "░"), "compacted or not reported", "unknown"],
-  ] as const;
-}
-
-/** One line for the logs in the node table, with as many symbols as fit in `columns`. */
-export function shortLogLegend(view: ClusterView, columns: number, paint: Paint): string {
-  const items = symbolsOf(view, paint).flatMap(([symbol, , word]) =>
-    word === null ? [] : `${symbol} ${paint.tone("dim", word)}`,
-  );
-  while (items.length > 0 && paintedWidthOf(items.join("  ")) > columns) items.pop();
-  return items.join("  ");
-}
-
-/** Explains every symbol, wrapped to `columns`. */
-function logLegend(view: ClusterView, columns: number, paint: Paint): string[] {
-  const lines: string[][] = [];
-  let free = 0;
-  for (const [symbol, meaning] of symbolsOf(view, paint)) {
-    if (meaning.length + 2 > free) {
-      lines.push([]);
-      free = columns;
-    }
-    lines.at(-1)?.push(`${symbol} ${paint.tone("dim", meaning)}`);
-    free -= meaning.length + 4;
-  }
-  return lines.map((line) => line.join("  "));
 }

@@ -1,7 +1,7 @@
 import type { MemberStatus, NodeStatus } from "@quorate/wire";
 import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../text/format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
-import { logStrip, logWindow } from "./log-strip.ts";
+import { statusGrid } from "./log-panel.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 interface Column {
@@ -45,23 +45,25 @@ export function nodeTable(
   { rows, selectedId }: TableRows,
   layout: { readonly columns: number; readonly hasLog: boolean },
   paint: Paint,
-): readonly string[] {
+): ReturnType<typeof statusGrid> {
   const { hasLog } = layout;
   const reserved = hasLog ? Math.max(LOG_MIN_COLUMNS, Math.floor(layout.columns / 5)) : 0;
   const table = columnsThatFit(tableColumns(view.rows), layout.columns - reserved);
   const logColumns = hasLog ? Math.max(0, layout.columns - usedColumns(table) - 1) : 0;
   const titles = table.map(({ title, columns, align }) => fit(title, columns, align));
   const logTitle = hasLog ? "LOG" : "";
-  return [
+  const grid = statusGrid(view, { rows }, logColumns, paint);
+  const lines = [
     paint.tone("dim", fit(`  ${titles.join(" ")} ${logTitle}`, layout.columns)),
-    ...rows.map((row) => {
+    ...rows.map((row, at) => {
       const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
       const cells = table.map(({ text, tone = rowTone, columns, align }) =>
         paint.tone(tone(row), fit(text(row), columns, align)),
       );
-      return `${marker}${cells.join(" ")} ${logCell(view, row, logColumns, paint)}`;
+      return `${marker}${cells.join(" ")} ${logCell(grid.lines[at + 1] ?? "", row, logColumns, paint)}`;
     }),
   ];
+  return { ...grid, lines };
 }
 
 function columnsThatFit(all: readonly Column[], columns: number): readonly Column[] {
@@ -76,13 +78,12 @@ function usedColumns(table: readonly Column[]): number {
   return table.reduce((sum, { columns }) => sum + columns + 1, 2);
 }
 
-function logCell(view: ClusterView, row: NodeRow, columns: number, paint: Paint): string {
+function logCell(log: string, row: NodeRow, columns: number, paint: Paint): string {
   if (columns === 0) return "";
   if (row.status === null || row.condition === "lost") {
     return paint.tone("dim", fit(printable(row.note ?? ""), columns));
   }
-  const strip = { status: row.status, scale: view.scale, window: logWindow(view.scale, columns) };
-  return logStrip(strip, row.isStale, paint);
+  return log;
 }
 
 function tableColumns(rows: readonly NodeRow[]): readonly Column[] {
@@ -248,5 +249,5 @@ function rowTone(row: NodeRow): Tone {
 /** Draws a fraction from 0 to 1 as a bar `columns` wide. */
 function gauge(part: number, columns: number): string {
   const full = Math.round(Math.min(1, Math.max(0, part)) * columns);
-  return "━".repeat(full) + "·".repeat(columns - full);
+  return "━".repeat(full) + "─".repeat(columns - full);
 }

@@ -15,22 +15,22 @@ function leaderLines(follower: Partial<NodeStatus>): string[] {
   const paint = createPaint("none");
   return [
     logPanel(view, shown, 100, paint),
-    nodeTable(view, shown, { columns: 100, hasLog: true }, paint),
+    nodeTable(view, shown, { columns: 100, hasLog: true }, paint).lines,
   ].map((lines) => lines.find((line) => /^\W+n2 /u.test(line)) ?? "");
 }
 
-test("log strip: a leader has the entries of its term that a follower reported first", () => {
+test("reported logs: a leader has the entries of its term that a follower reported first", () => {
   const lines = leaderLines({ commitIndex: 1048, logTail: [{ term: 7, count: 19 }] });
-  for (const line of lines) assert.match(line, /777⁷⁷(?![⁷·])/u);
+  for (const line of lines) assert.match(line, /│7┃7│7│ /u);
 });
 
-test("log strip: a leader does lack a follower's surplus entries of an earlier term", () => {
+test("reported logs: a leader does lack a follower's surplus entries of an earlier term", () => {
   const lines = leaderLines({
     commitIndex: 1000,
     lastLogTerm: 6,
     logTail: [{ term: 6, count: 52 }],
   });
-  for (const line of lines) assert.match(line, /7⁷⁷···/u);
+  for (const line of lines) assert.match(line, /┃7 │7 │ {9}/u);
 });
 
 test("a leader's figures include what its followers prove, but not another leader's commits", () => {

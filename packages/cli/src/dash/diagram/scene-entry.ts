@@ -1,0 +1,56 @@
+import type { DescribedEntry } from "@quorate/wire";
+import { isBookkeeping } from "../../dash-state/recent-entries.ts";
+import { printable, truncate } from "../text/format.ts";
+import type { SceneEntry } from "./scene.ts";
+
+const NAME_COLUMNS = 12;
+
+/** Measuring text is slow, and every frame needs the names in every log. */
+const NAMES = new WeakMap<DescribedEntry, string>();
+
+/** The lab fills the logs of the paper's figures with these. */
+const FIGURE_ENTRY = /^put log=\d/u;
+
+/** C_new may be appended by a later leader than C_old,new. */
+const TERMS_SEARCHED = 20;
+
+interface HeldEntry {
+  readonly index: number;
+  readonly term: number;
+  readonly isCommitted: boolean;
+  readonly isApplied: boolean;
+}
+
+type EntryLookup = (index: number, term: number) => DescribedEntry | undefined;
+
+/** An entry of one node's log. It counts as applied only if a node has reported that outcome. */
+export function sceneEntry(held: HeldEntry, entryAt: EntryLookup): SceneEntry {
+  const { index, term } = held;
+  const entry = entryAt(index, term);
+  const unnamed = { index, term, name: null, stage: stageOf(held, entry?.outcome) };
+  if (entry === undefined || FIGURE_ENTRY.test(entry.text)) return { ...unnamed, kind: "bare" };
+  const { kind, text } = entry;
+  if (kind === "members" && followsJoint(held, entryAt)) return { ...unnamed, kind: "new" };
+  if (kind === "noop" || kind === "joint" || kind === "members") return { ...unnamed, kind };
+  if (isBookkeeping(entry)) return unnamed;
+  const name = NAMES.get(entry) ?? truncate(printable(text.replace(/^put /u, "")), NAME_COLUMNS);
+  NAMES.set(entry, name);
+  return { ...unnamed, name };
+}
+
+function followsJoint(held: HeldEntry, entryAt: EntryLookup): boolean {
+  let [index, term] = [held.index - 1, held.term];
+  while (index > 0 && term >= held.term - TERMS_SEARCHED) {
+    const kind = entryAt(index, term)?.kind;
+    if (kind === "joint" || kind === "members") return kind === "joint";
+    if (kind === undefined) term -= 1;
+    else index -= 1;
+  }
+  return false;
+}
+
+function stageOf({ isCommitted, isApplied }: HeldEntry, outcome?: string): SceneEntry["stage"] {
+  if (!isCommitted) return "stored";
+  const isKnown = outcome === "applied" || outcome === "duplicate" || outcome === "refused";
+  return isApplied && isKnown ? outcome : "committed";
+}

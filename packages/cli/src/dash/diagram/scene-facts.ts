@@ -1,0 +1,33 @@
+/* What the header, the diagram and the grid all read from a scene, so that they agree. */
+import type { Scene, SceneNode } from "./scene.ts";
+
+export function isAvailable({ role }: SceneNode): boolean {
+  return role !== "killed" && role !== "down" && role !== "paused" && role !== "unknown";
+}
+
+/** The nodes that act as leaders, the one with the highest term first. */
+export function leadersIn({ nodes }: Scene): SceneNode[] {
+  return nodes
+    .filter(({ role }) => role === "leader" || role === "deposedLeader")
+    .toSorted((a, b) => (b.term ?? 0) - (a.term ?? 0));
+}
+
+/** The partition, or else the links that are cut, slow or lossy. Null if there are none. */
+export function networkFault({ sides, links }: Scene): string | null {
+  if (sides.length > 0) {
+    const names = sides.map(
+      ({ nodes, hasQuorum }) => nodes.join(" ") + (hasQuorum ? "" : " (no quorum)"),
+    );
+    return `partitioned: ${names.join(" ╏ ")}`;
+  }
+  const cuts = links.filter(({ state }) => state === "cut");
+  const weak = links.filter(({ delayMs, lossRate }) => (delayMs ?? 0) > 0 || lossRate > 0);
+  const faulty = cuts.length > 0 ? cuts : weak;
+  const names = faulty.map(({ from, to }) =>
+    faulty.some((back) => back.from === to && back.to === from)
+      ? [from, to].toSorted().join("–")
+      : `${from}→${to}`,
+  );
+  if (names.length === 0) return null;
+  return `${cuts.length > 0 ? "cut" : "bad"} links: ${[...new Set(names)].join(" ")}`;
+}

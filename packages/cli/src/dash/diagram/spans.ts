@@ -1,0 +1,27 @@
+import { printable, truncate } from "../text/format.ts";
+import { type Canvas, cellsOf, type Ink, type Point } from "./canvas.ts";
+
+/** A piece of text in one colour. */
+export type Span = readonly [text: string, ink: Ink];
+
+export function widthOfSpans(spans: readonly Span[]): number {
+  return spans.reduce((sum, [text]) => sum + cellsOf(text).length, 0);
+}
+
+/** Sanitizes `text`, and truncates it to at most `width` cells. */
+export function shorten(text: string, width: number): string {
+  const cells = cellsOf(text);
+  return cells.length <= width ? text : truncate(printable(cells.join("")), width);
+}
+
+export function writeSpans(
+  canvas: Canvas,
+  start: Point,
+  spans: readonly Span[],
+  width: number,
+): void {
+  let { x } = start;
+  for (const [text, ink] of spans) {
+    x = canvas.write({ x, y: start.y }, shorten(text, start.x + width - x), ink);
+  }
+}

@@ -1,0 +1,63 @@
+/* Counts towards a majority. Each function returns its variants, longest first. */
+import type { Majority, Scene, Tally } from "./scene.ts";
+import type { Span } from "./spans.ts";
+
+const SINGULAR = { votes: "vote", copies: "copy", confirmations: "confirmation" } as const;
+
+function ballots({ count, needed }: Majority): Span[] {
+  return [
+    ["■".repeat(count), "good"],
+    ["□".repeat(Math.max(0, needed - count)), "dim"],
+  ];
+}
+
+function verdict({ count, needed }: Majority): string {
+  return count < needed ? `, needs ${needed}` : ": majority";
+}
+
+export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[][] {
+  const { count, of, inNew, index } = tally;
+  const subject =
+    of === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
+  if (inNew === undefined) {
+    const counted = ` ${count} ${count === 1 ? SINGULAR[of] : of}`;
+    const texts = [counted + subject + verdict(tally), counted + verdict(tally), counted, ""];
+    return texts.map((text) => ballots(tally).concat([[text, "bold"]]));
+  }
+  const both = (oldName: string, newName: string, hasVerdict: boolean): Span[] => [
+    [`${oldName} `, "bold"],
+    ...ballots(tally),
+    [`${hasVerdict ? ` ${count}${verdict(tally)};` : ""} ${newName} `, "bold"],
+    ...ballots(inNew),
+    [hasVerdict ? ` ${inNew.count}${verdict(inNew)}` : "", "bold"],
+  ];
+  const start = `${of}${subject} in C_old`;
+  return [
+    ...(joint === null
+      ? []
+      : [both(`${start} (${joint.old.join(" ")})`, `in C_new (${joint.new.join(" ")})`, true)]),
+    both(start, "in C_new", true),
+    both(start, "in C_new", false),
+    both("C_old", "C_new", false),
+    both("old", "new", false),
+  ];
+}
+
+/** What all nodes are counting, on one line, or else the two halves of a joint configuration. */
+export function countingVariants({ nodes, joint = null }: Scene): Span[][] {
+  const counts = nodes.flatMap(({ id, workings }) => {
+    const tally = workings?.tally ?? null;
+    return tally === null ? [] : [{ id, variants: tallyVariants(tally, joint) }];
+  });
+  if (counts.length === 0 && joint !== null) {
+    const halves = `C_old (${joint.old.join(" ")}) and C_new (${joint.new.join(" ")})`;
+    return [[[`joint: needs majorities of ${halves}`, "bold"]], [[`joint: ${halves}`, "bold"]]];
+  }
+  const length = Math.max(0, ...counts.map(({ variants }) => variants.length));
+  return Array.from({ length }, (_, level) =>
+    counts.flatMap(({ id, variants }, at) => {
+      const name: Span[] = [[`${at === 0 ? "" : "   "}${id}: `, "bold"]];
+      return name.concat(variants[level] ?? variants.at(-1) ?? []);
+    }),
+  );
+}

@@ -1,0 +1,60 @@
+import type { Ink } from "../diagram/canvas.ts";
+import type { SceneEntry } from "../diagram/scene.ts";
+import type { Sign } from "./legend.ts";
+import { type GridLog, isConflict } from "./logs.ts";
+
+/** What a cell shows besides its term: `all` also names no-ops and plain configurations. */
+export type Detail = "all" | "commands" | "terms";
+
+export interface Cell {
+  readonly text: string;
+  readonly ink: Ink;
+  readonly signs: readonly Sign[];
+}
+
+const KIND_NAMES = {
+  joint: "C_old,new",
+  new: "C_new",
+  members: "config",
+  noop: "no-op",
+  bare: null,
+} as const;
+
+const OUTCOMES = { applied: "✓", duplicate: " skipped", refused: " refused" } as const;
+
+export const FOLDED: Cell = { text: "…", ink: "dim", signs: ["folded"] };
+const UNKNOWN: Cell = { text: "?", ink: "dim", signs: ["unknown"] };
+
+/** Whether it is a user's command or a step of a membership change. */
+export function isNamed({ name, kind }: SceneEntry): boolean {
+  return name !== null || kind === "joint" || kind === "new";
+}
+
+export function entryCell(log: GridLog, index: number, detail: Detail): Cell {
+  const entry = log.entryAt(index);
+  if (entry === null) return UNKNOWN;
+  const { term, kind, stage } = entry;
+  const isCommitted = index <= log.commitIndex;
+  const isBookkeeping = !isNamed(entry) && kind !== "bare";
+  const conflicts = isConflict(log, entry);
+  const isLabelled = detail === "all" || (detail === "commands" && !isBookkeeping);
+  const [label, ...signs] = isLabelled ? labelOf(entry, isCommitted) : NO_LABEL;
+  const text = `${term}${conflicts ? "!" : ""}${label}`;
+  if (conflicts) signs.push("conflict");
+  else if (isBookkeeping) signs.push("bookkeeping");
+  if (conflicts) return { text, ink: "bad", signs };
+  if (isBookkeeping || log.isStale || stage === "duplicate") return { text, ink: "dim", signs };
+  return { text, ink: { term, fill: isCommitted ? "solid" : "open" }, signs };
+}
+
+type Label = readonly [text: string, ...signs: Sign[]];
+
+const NO_LABEL: Label = [""];
+
+function labelOf({ name, kind = "bare", stage }: SceneEntry, isCommitted: boolean): Label {
+  const text = name ?? KIND_NAMES[kind];
+  if (text === null) return NO_LABEL;
+  if (!isCommitted) return [` (${text})`, "uncommitted"];
+  if (name === null || stage === "stored" || stage === "committed") return [` ${text}`];
+  return [` ${text}${OUTCOMES[stage]}`, stage];
+}

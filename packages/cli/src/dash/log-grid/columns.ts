@@ -1,0 +1,134 @@
+/* Chooses the indexes that a grid of a given width shows. */
+import { cellsOf } from "../diagram/canvas.ts";
+import { type Cell, type Detail, entryCell, FOLDED, isNamed } from "./cells.ts";
+import { type GridLog, isConflict } from "./logs.ts";
+
+/** The entries `from` to `to` of every log; usually just one. */
+export interface Column {
+  readonly from: number;
+  readonly to: number;
+  readonly isFolded: boolean;
+  /** Without its walls. */
+  readonly width: number;
+  /** By log. Null where a log has ended, or has a snapshot instead. */
+  readonly cells: readonly (Cell | null)[];
+}
+
+interface Style {
+  readonly detail: Detail;
+  readonly isPadded: boolean;
+}
+
+/** The last wall, and a mark for nextIndex after it. */
+const END_WIDTH = 2;
+const FOLD_WIDTH = 2;
+const SNAPSHOT_WIDTH = "snapshot".length;
+
+/** A narrower grid shows only terms. */
+const WORDS_MIN_WIDTH = 24;
+
+export function gridWidth(columns: readonly Column[]): number {
+  return columns.reduce((sum, { width }) => sum + width + 1, END_WIDTH);
+}
+
+/** The newest entries up to `lastIndex`, with `step` of them in a cell, which shows the last. */
+export function latestColumns(
+  logs: readonly GridLog[],
+  window: { readonly lastIndex: number; readonly step: number; readonly detail: Detail },
+  width: number,
+): Column[] {
+  const { lastIndex, step } = window;
+  const detail = step > 1 || width < WORDS_MIN_WIDTH ? "terms" : window.detail;
+  const columns: Column[] = [];
+  let spare = width - END_WIDTH;
+  for (let to = Math.ceil(lastIndex / step) * step; to > 0; to -= step) {
+    const column = columnAt(logs, to - step + 1, to, { detail, isPadded: false });
+    spare -= column.width + 1;
+    if (spare < (column.from > 1 ? FOLD_WIDTH : 0)) break;
+    columns.unshift(column);
+  }
+  return withFolds(logs, columns);
+}
+
+/** Whole logs if they fit. Otherwise the entries on which all agree give way, bookkeeping first. */
+export function tellingColumns(logs: readonly GridLog[], width: number): Column[] {
+  const ranked = rankIndexes(logs, width);
+  const block = Math.min(
+    ...logs.map(({ snapshotIndex }) => snapshotIndex).filter((index) => index > 0),
+  );
+  const build = (index: number, style: Style): Column => {
+    const column = columnAt(logs, index, index, style);
+    const hasLabel = index === block && width >= WORDS_MIN_WIDTH;
+    return hasLabel ? { ...column, width: Math.max(column.width, SNAPSHOT_WIDTH) } : column;
+  };
+  for (const detail of ["all", "commands"] as const) {
+    const all = ranked.map((index) => build(index, { detail, isPadded: true }));
+    if (foldedWidth(all) <= width) return withFolds(logs, all);
+  }
+  const chosen: Column[] = [];
+  for (const index of ranked) {
+    const fitting = (["commands", "terms"] as const)
+      .map((detail) => build(index, { detail, isPadded: false }))
+      .find((column) => foldedWidth([...chosen, column]) <= width);
+    if (fitting !== undefined) chosen.push(fitting);
+  }
+  return withFolds(logs, chosen);
+}
+
+/** The indexes that could be shown, the most important first. */
+function rankIndexes(logs: readonly GridLog[], width: number): number[] {
+  const ends = logs.flatMap((log) => [log.lastIndex, log.snapshotIndex]).toSorted((a, b) => b - a);
+  const near = [...new Set(ends)].flatMap((end) =>
+    Array.from({ length: width }, (_, back) => end - back),
+  );
+  const held = [...new Set(near)].filter((index) =>
+    logs.some((log) => index > log.snapshotIndex && log.entryAt(index) !== null),
+  );
+  const where = (holds: typeof isConflict): number[] =>
+    held.filter((index) =>
+      logs.some((log) => {
+        const entry = log.entryAt(index);
+        return entry !== null && holds(log, entry);
+      }),
+    );
+  const named = where((_, entry) => isNamed(entry));
+  const conflicts = where(isConflict);
+  const probed = held.filter((index) => logs.some(({ nextIndex }) => nextIndex === index + 1));
+  const order = [ends, conflicts.slice(-1), named.slice(0, 2), probed, conflicts, named, held];
+  return [...new Set(order.flat())].filter((index) => index > 0);
+}
+
+function columnAt(logs: readonly GridLog[], from: number, to: number, style: Style): Column {
+  const margin = style.isPadded ? " " : "";
+  const cells = logs.map((log) => {
+    const index = Math.min(to, log.lastIndex);
+    if (index < from || index <= log.snapshotIndex) return null;
+    const cell = entryCell(log, index, style.detail);
+    // The mark for nextIndex replaces a wall, unless the commit index is on that wall.
+    const holdsMark = from === to && log.nextIndex === from && log.commitIndex === from - 1;
+    const left = holdsMark && from > 1 ? " " : margin;
+    return { ...cell, text: left + cell.text + (cell.text.endsWith("!") ? "" : margin) };
+  });
+  const widths = cells.map((cell) => cellsOf(cell?.text ?? "").length);
+  const heading = to < 100 ? String(to).length : 1;
+  return { from, to, isFolded: false, width: Math.max(heading, ...widths), cells };
+}
+
+function foldedWidth(columns: readonly Column[]): number {
+  const ends = new Set([0, ...columns.map(({ to }) => to)]);
+  return gridWidth(columns) + FOLD_WIDTH * columns.filter(({ from }) => !ends.has(from - 1)).length;
+}
+
+/** Sorts the columns, and adds one for each run of indexes that is left out. */
+function withFolds(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
+  return columns
+    .toSorted((a, b) => a.from - b.from)
+    .flatMap((column, at, sorted) => {
+      const [from, to] = [(sorted[at - 1]?.to ?? 0) + 1, column.from - 1];
+      if (from > to) return [column];
+      const cells = logs.map(({ lastIndex, snapshotIndex }) =>
+        lastIndex < from || Math.min(to, lastIndex) <= snapshotIndex ? null : FOLDED,
+      );
+      return [{ from, to, isFolded: true, width: FOLD_WIDTH - 1, cells }, column];
+    });
+}

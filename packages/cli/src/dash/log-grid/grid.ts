@@ -1,0 +1,165 @@
+/* Draws logs as the Raft paper does: a row of boxes for each, aligned by index. */
+import { Canvas, cellsOf, type Point } from "../diagram/canvas.ts";
+import type { Paint } from "../text/paint.ts";
+import { type Column, gridWidth } from "./columns.ts";
+import type { Sign } from "./legend.ts";
+import type { GridLog } from "./logs.ts";
+
+/** Lines per log: 1 has no horizontal edges, 2 shares them between logs, and 3 does not. */
+export type Pitch = 1 | 2 | 3;
+
+interface Grid {
+  readonly logs: readonly GridLog[];
+  readonly columns: readonly Column[];
+  readonly pitch: Pitch;
+}
+
+interface PlacedColumn extends Column {
+  /** Of its left wall. */
+  readonly x: number;
+}
+
+/** Including the line of indexes. */
+export function gridHeight(logCount: number, pitch: Pitch): number {
+  return 1 + logCount * pitch + (pitch === 2 ? 1 : 0);
+}
+
+/** The line on which the entries of log number `row` are. */
+export function lineOfLog(row: number, pitch: Pitch): number {
+  return row * pitch + (pitch === 1 ? 1 : 2);
+}
+
+/** The line of indexes, and one line for each log. */
+export function gridLines(
+  logs: readonly GridLog[],
+  columns: readonly Column[],
+  width: number,
+  paint: Paint,
+): { readonly lines: readonly string[]; readonly signs: ReadonlySet<Sign> } {
+  const canvas = new Canvas(width, gridHeight(logs.length, 1));
+  const signs = drawGrid(canvas, 0, { logs, columns, pitch: 1 });
+  return { lines: canvas.lines(paint), signs };
+}
+
+/** Draws from the top of the canvas, and returns the signs that it used. */
+export function drawGrid(canvas: Canvas, left: number, { logs, columns, pitch }: Grid): Set<Sign> {
+  let end = left;
+  const placed = columns.map((column) => {
+    end += column.width + 1;
+    return { ...column, x: end - column.width - 1 };
+  });
+  drawIndexes(canvas, placed, left + gridWidth(columns));
+  const signs = new Set<Sign>();
+  const walls = logs.map((log, row) => {
+    const y = lineOfLog(row, pitch);
+    const held = placed.filter(({ from }) => from <= log.lastIndex);
+    const own = held.length === 0 ? [] : [left];
+    const block = held.findLast(({ cells }) => cells[row] === null);
+    if (block !== undefined) {
+      own.push(rightWall(block));
+      drawSnapshot(canvas, { x: left + 1, y }, rightWall(block) - left - 1, log);
+      signs.add("snapshot");
+    }
+    for (const column of held) {
+      const cell = column.cells[row] ?? null;
+      if (cell === null) continue;
+      const padding = " ".repeat(column.width - cellsOf(cell.text).length);
+      canvas.write({ x: column.x + 1, y }, cell.text + padding, cell.ink);
+      own.push(rightWall(column));
+      for (const sign of cell.signs) signs.add(sign);
+    }
+    for (const x of own) canvas.write({ x, y }, "│", "dim");
+    for (const sign of drawMarks(canvas, y, log, placed)) signs.add(sign);
+    return own;
+  });
+  for (const [row, own] of pitch === 1 ? [] : walls.entries()) {
+    const [above = [], below = []] = pitch === 2 ? [walls[row - 1], walls[row + 1]] : [];
+    drawEdge(canvas, lineOfLog(row, pitch) - 1, above, own);
+    drawEdge(canvas, lineOfLog(row, pitch) + 1, own, below);
+  }
+  return signs;
+}
+
+function rightWall({ x, width }: PlacedColumn): number {
+  return x + width + 1;
+}
+
+/** An index that is wider than its column gets a tick, and only round ones are shown. */
+function drawIndexes(canvas: Canvas, columns: readonly PlacedColumn[], end: number): void {
+  let free = 0;
+  for (const { from, to, x, width, isFolded } of columns) {
+    const fits = String(to).length <= width;
+    const text = fits ? String(to) : `╷${to}`;
+    const start = x + (text.length + 2 <= width ? 2 : 1);
+    const isRound = to % (5 * (to - from + 1)) === 0;
+    if (isFolded && start >= free) canvas.write({ x: x + 1, y: 0 }, "…", "dim");
+    if (isFolded || start < free || start + text.length > end || !(fits || isRound)) continue;
+    free = canvas.write({ x: start, y: 0 }, text, "dim") + 1;
+  }
+}
+
+function drawSnapshot(canvas: Canvas, start: Point, width: number, log: GridLog): void {
+  const range = ` snapshot of 1–${log.snapshotIndex}`;
+  const long =
+    log.snapshotTerm === null ? [] : [`${range}, term ${log.snapshotTerm} `, `${range} `];
+  const label = [...long, "snapshot"].find(({ length }) => length <= width) ?? "";
+  canvas.write(start, "░".repeat(width), "dim");
+  const x = start.x + Math.floor((width - label.length) / 2);
+  canvas.write({ x, y: start.y }, label, log.isStale ? "dim" : "bold");
+}
+
+/** Marks the commit index and nextIndex on the walls. */
+function drawMarks(
+  canvas: Canvas,
+  y: number,
+  log: GridLog,
+  columns: readonly PlacedColumn[],
+): Sign[] {
+  const { commitIndex, lastIndex } = log;
+  const [first, last] = [columns[0], columns.at(-1)];
+  if (first === undefined || last === undefined) return [];
+  const signs: Sign[] = [];
+  const committed = columns.findLast(
+    ({ from, to }) => from <= lastIndex && Math.min(to, lastIndex) <= commitIndex,
+  );
+  const commitX = committed === undefined ? first.x : rightWall(committed);
+  if (lastIndex > 0 && commitIndex <= last.to) {
+    canvas.write({ x: commitX, y }, "┃", log.isStale ? "dim" : "leader");
+    signs.push("commit");
+  }
+  const x = nextMarkColumn(log, columns, commitX);
+  if (x === null) return signs;
+  canvas.write({ x, y }, "▷", "accent");
+  return [...signs, "next"];
+}
+
+/** Null if that entry is not shown by itself. */
+function nextMarkColumn(
+  { nextIndex, lastIndex }: GridLog,
+  columns: readonly PlacedColumn[],
+  commitX: number,
+): number | null {
+  const last = columns.at(-1);
+  if (nextIndex === null || last === undefined || last.from !== last.to) return null;
+  const next = columns.find(({ from }) => from === nextIndex);
+  if (next === undefined && nextIndex !== last.to + 1) return null;
+  const x = next?.x ?? rightWall(last);
+  const isBeside = nextIndex > lastIndex || (x === commitX && nextIndex > 1);
+  return isBeside ? x + 1 : x;
+}
+
+/** A horizontal edge that joins the walls above it and below it. */
+function drawEdge(
+  canvas: Canvas,
+  y: number,
+  above: readonly number[],
+  below: readonly number[],
+): void {
+  const [first, last] = [Math.min(...above, ...below), Math.max(...above, ...below)];
+  let text = "";
+  for (let x = first; x <= last; x++) {
+    const joints = x === first ? "─└┌├" : x === last ? "─┘┐┤" : "─┴┬┼";
+    text += joints.charAt(Number(above.includes(x)) + 2 * Number(below.includes(x)));
+  }
+  if (text !== "") canvas.write({ x: first, y }, text, "dim");
+}

@@ -1,0 +1,119 @@
+/* The logs that the grid draws, from a scene or from statuses. */
+import type { NodeStatus, Term } from "@quorate/wire";
+import { reportedTermAt } from "../../cluster/health/node-health.ts";
+import type { LogScale, NodeRow } from "../../dash-state/select.ts";
+import { sceneEntry } from "../diagram/scene-entry.ts";
+import { isAvailable, leadersIn } from "../diagram/scene-facts.ts";
+import type { Scene, SceneEntry, SceneNode } from "../diagram/scene.ts";
+
+/** Entries are looked up on demand, so the cost of drawing does not depend on a log's length. */
+export interface GridLog {
+  readonly lastIndex: number;
+  readonly commitIndex: number;
+  /** The entries up to this index are drawn as one block. */
+  readonly snapshotIndex: number;
+  readonly snapshotTerm: Term | null;
+  /** The next entry that its leader will send to this node. */
+  readonly nextIndex: number | null;
+  /** The node is unavailable, and this is its last known log. */
+  readonly isStale: boolean;
+  readonly entryAt: (index: number) => SceneEntry | null;
+  readonly leader: LeaderLog | null;
+}
+
+interface LeaderLog {
+  readonly term: Term;
+  readonly lastIndex: number;
+  readonly termAt: (index: number) => Term | null;
+}
+
+/** Whether the leader has another entry, or none, in the place of this older one (Raft §5.3). */
+export function isConflict({ leader, commitIndex }: GridLog, { index, term }: SceneEntry): boolean {
+  if (leader === null || index <= commitIndex || term >= leader.term) return false;
+  return index > leader.lastIndex || (leader.termAt(index) ?? term) !== term;
+}
+
+export function sceneLogs(scene: Scene): GridLog[] {
+  const leaders = leadersIn(scene);
+  const newest = leaders.find(({ role }) => role === "leader");
+  const leader =
+    newest === undefined
+      ? null
+      : {
+          term: newest.term ?? 0,
+          lastIndex: newest.lastIndex ?? Infinity,
+          termAt: (index: number) => entryIn(newest, index)?.term ?? null,
+        };
+  return scene.nodes.map((node) => {
+    const followed = leaders.find(({ term }) => term === node.term) ?? newest;
+    return {
+      lastIndex: node.lastIndex ?? 0,
+      commitIndex: node.commitIndex ?? 0,
+      snapshotIndex: node.workings?.snapshot?.index ?? 0,
+      snapshotTerm: node.workings?.snapshot?.term ?? null,
+      nextIndex: followed === node ? null : (followed?.workings?.nextIndex?.get(node.id) ?? null),
+      isStale: !isAvailable(node),
+      entryAt: (index) => entryIn(node, index),
+      leader,
+    };
+  });
+}
+
+function entryIn({ workings }: SceneNode, index: number): SceneEntry | null {
+  const log = workings?.log ?? [];
+  return log[index - (log[0]?.index ?? 0)] ?? null;
+}
+
+export function statusLogs(rows: readonly NodeRow[], scale: LogScale): GridLog[] {
+  const newest = scale.leader;
+  const leader =
+    newest === null
+      ? null
+      : {
+          term: newest.currentTerm,
+          lastIndex: newest.lastLogIndex,
+          termAt: (index: number) => termIn(newest, index, scale),
+        };
+  return rows.map(({ status, progress, isStale }) => ({
+    lastIndex: status?.lastLogIndex ?? 0,
+    commitIndex: status?.commitIndex ?? 0,
+    snapshotIndex: Math.max(0, (status?.firstLogIndex ?? 0) - 1),
+    snapshotTerm: null,
+    nextIndex: progress?.nextIndex ?? null,
+    isStale,
+    entryAt: (index) => (status === null ? null : reportedEntry(status, index, scale)),
+    leader,
+  }));
+}
+
+function reportedEntry(status: NodeStatus, index: number, scale: LogScale): SceneEntry | null {
+  const term = termIn(status, index, scale);
+  if (term === null) return null;
+  const [isCommitted, isApplied] = [index <= status.commitIndex, index <= status.lastApplied];
+  return sceneEntry({ index, term, isCommitted, isApplied }, (at, inTerm) => {
+    const entry = scale.entries.get(at);
+    return entry?.term === inTerm ? entry : undefined;
+  });
+}
+
+/** The term of a node's entry at `index`; null if it has no such entry or the term is unknown. */
+export function termIn(status: NodeStatus, index: number, { termStarts }: LogScale): Term | null {
+  if (index > status.lastLogIndex || index < status.firstLogIndex) return null;
+  const reported = reportedTermAt(status, index);
+  if (reported !== null) return reported;
+  // Committed entries are the same in every log.
+  return index > status.commitIndex
+    ? null
+    : (termStarts.findLast((known) => known.index <= index)?.term ?? null);
+}
+
+/** With more entries than this in ten seconds, individual entries scroll by too fast to read. */
+const READABLE_ENTRIES_MAX = 200;
+
+/** One, except under load, when a grid of this width covers about ten seconds. */
+export function entriesPerCell({ recentEntries }: LogScale, width: number): number {
+  if (recentEntries <= READABLE_ENTRIES_MAX) return 1;
+  const least = Math.max(2, recentEntries / Math.max(1, width / 2));
+  const unit = 10 ** Math.floor(Math.log10(least));
+  return unit * ([1, 2, 5].find((factor) => factor * unit >= least) ?? 10);
+}

@@ -1,0 +1,67 @@
+import { diagramLines } from "../diagram/draw.ts";
+import type { Scene } from "../diagram/scene.ts";
+import { printable } from "../text/format.ts";
+import type { Paint } from "../text/paint.ts";
+import { wrapWords } from "../text/sentences.ts";
+import { blanks, note } from "../widgets/layout.ts";
+import { sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
+import type { ScreenSize } from "./model.ts";
+
+interface NarratedScene {
+  readonly scene: Scene;
+  readonly sentence: string;
+  /** Why a part of the scene is missing. */
+  readonly problem?: string | null;
+}
+
+/** A sentence gets the rows for this many characters whatever its length, so that nothing moves. */
+const SENTENCE_LENGTH = 230;
+
+/** Nodes, messages and logs above one sentence, in exactly `size.rows` lines. */
+export function sceneLines(
+  { scene, sentence, problem = null }: NarratedScene,
+  size: ScreenSize,
+  paint: Paint,
+): string[] {
+  const columns = size.columns - 2;
+  const text = [
+    ...wrapWords([printable(sentence)], { columns, rows: Infinity }).map((line) =>
+      paint.tone("bold", ` ${line}`),
+    ),
+    ...(problem === null ? [] : [paint.tone("warning", note(problem, size.columns))]),
+  ];
+  const available = Math.max(2, size.rows - sceneLogsHeight(scene, 1) + 1);
+  const reserved = Math.min(available - 1, Math.ceil(SENTENCE_LENGTH / columns));
+  const extra = Math.max(0, Math.min(available, text.length) - reserved);
+  const lines = [...picture(scene, { ...size, rows: size.rows - reserved }, extra, paint), ...text];
+  return [...lines, ...blanks(size.rows - lines.length)].slice(0, size.rows);
+}
+
+/** The ring above the logs, or else lanes beside them. It gives up `lent` rows to a long sentence. */
+function picture(
+  scene: Scene,
+  { columns, rows }: ScreenSize,
+  lent: number,
+  paint: Paint,
+): readonly string[] {
+  const { length } = scene.nodes;
+  // A crowded ring is not worth the boxes of the grid.
+  for (const pitch of length > 5 ? ([2] as const) : ([2, 1] as const)) {
+    const logRows = sceneLogsHeight(scene, pitch);
+    if (rows - logRows < ringMinRows(length)) continue;
+    const ring = diagramLines(scene, { columns, rows: Math.max(0, rows - logRows - lent) }, paint);
+    if (ring === null) continue;
+    return [
+      ...ring,
+      ...sceneLogsPanel(scene, { columns, rows: logRows, pitch, hasLanes: false }, paint),
+    ];
+  }
+  const height = Math.max(0, rows - lent);
+  const pitch = ([3, 2] as const).find((one) => sceneLogsHeight(scene, one) <= height) ?? 1;
+  return sceneLogsPanel(scene, { columns, rows: height, pitch, hasLanes: true }, paint);
+}
+
+/** In fewer rows, messages cannot be seen to travel between the boxes. */
+function ringMinRows(nodeCount: number): number {
+  return nodeCount <= 3 ? 10 : nodeCount <= 5 ? 13 : 20;
+}

@@ -1,0 +1,86 @@
+/* The first two lines above a scene. They come from the scene, so they cannot contradict it. */
+import { isAvailable, leadersIn, networkFault } from "../diagram/scene-facts.ts";
+import type { Scene, SceneNode } from "../diagram/scene.ts";
+import { printable } from "../text/format.ts";
+import type { Paint } from "../text/paint.ts";
+import { firstThatFits, type Part } from "./header.ts";
+import { note } from "./layout.ts";
+
+/** Health, nodes up, leaders and term. */
+export function sceneState(scene: Scene): Part[] {
+  const members = membersIn(scene);
+  const [leader, ...others] = leadersIn(scene);
+  const term = leader?.term ?? Math.max(0, ...members.map((node) => node.term ?? 0));
+  return [
+    health(scene),
+    { text: `${members.filter(isAvailable).length}/${members.length} up`, tone: "plain" },
+    ...(leader === undefined ? [] : [leaderPart(leader, "")]),
+    { text: `term ${term}`, tone: "plain" },
+    ...others.map((other) => leaderPart(other, ` (term ${other.term ?? "?"})`)),
+  ];
+}
+
+export function sceneHeader(
+  scene: Scene,
+  { name, right }: { readonly name: string; readonly right: string },
+  columns: number,
+  paint: Paint,
+): string {
+  const state = sceneState(scene);
+  const named: Part[] = [{ text: name, tone: "bold" }, ...state];
+  const shorter = state.map((_, drop) => [state.slice(0, state.length - drop), ""] as const);
+  return firstThatFits([[named, right], [state, right], ...shorter], columns, paint);
+}
+
+/** What is wrong, or else the size of a majority. */
+export function sceneSummary(scene: Scene, columns: number, paint: Paint): string {
+  const problems = problemsIn(scene);
+  if (problems.length > 0) return paint.tone("warning", note(problems.join("; "), columns));
+  const majorities = votingGroups(scene).map(
+    (ids) => `${Math.floor(ids.length / 2) + 1} of ${ids.join(" ")}`,
+  );
+  const text = majorities.length === 0 ? "" : `a majority is ${majorities.join(", and ")}`;
+  return paint.tone("dim", note(text, columns));
+}
+
+function leaderPart({ id, role }: SceneNode, suffix: string): Part {
+  const text = `leader ${printable(id)}${suffix}`;
+  return role === "leader" ? { text, tone: "leader" } : { text: `old ${text}`, tone: "bad" };
+}
+
+function membersIn({ nodes }: Scene): SceneNode[] {
+  return nodes.filter((node) => node.note !== "removed");
+}
+
+function votingGroups(scene: Scene): (readonly string[])[] {
+  const { joint = null } = scene;
+  if (joint !== null) return [joint.old, joint.new];
+  const voters = membersIn(scene).filter(({ member }) => member === "voter");
+  return voters.length === 0 ? [] : [voters.map(({ id }) => id)];
+}
+
+function problemsIn(scene: Scene): string[] {
+  const fault = networkFault(scene);
+  const troubled = membersIn(scene).flatMap((node) => {
+    if (!isAvailable(node) && node.role !== "unknown") return [`${node.id} is ${node.role}`];
+    const remark = node.note ?? (node.role === "unknown" ? "no reply" : null);
+    return remark === null || node.member === "learner" ? [] : [`${node.id}: ${remark}`];
+  });
+  return fault === null ? troubled : [fault, ...troubled];
+}
+
+function health(scene: Scene): Part {
+  const { nodes, sides } = scene;
+  const { length } = leadersIn(scene);
+  if (length > 1) return { text: `△ ${length === 2 ? "TWO" : length} LEADERS`, tone: "warning" };
+  if (nodes.every(({ role }) => role === "unknown")) return { text: "… CONNECTING", tone: "dim" };
+  const up = new Set(nodes.filter(isAvailable).map(({ id }) => id));
+  const hasQuorum =
+    sides.length > 0
+      ? sides.some((side) => side.hasQuorum)
+      : votingGroups(scene).every((ids) => 2 * ids.filter((id) => up.has(id)).length > ids.length);
+  if (!hasQuorum) return { text: "✗ NO QUORUM", tone: "bad" };
+  if (length === 0) return { text: "△ NO LEADER", tone: "warning" };
+  if (problemsIn(scene).length > 0) return { text: "△ DEGRADED", tone: "warning" };
+  return { text: "HEALTHY", tone: "good" };
+}

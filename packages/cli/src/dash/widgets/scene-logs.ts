@@ -1,0 +1,117 @@
+import { Canvas, cellsOf } from "../diagram/canvas.ts";
+import { assignLanes, drawLane } from "../diagram/lanes.ts";
+import { nameOf, remarksOn, roleOf, termInk, timerBar } from "../diagram/node-box.ts";
+import { networkFault } from "../diagram/scene-facts.ts";
+import type { Scene } from "../diagram/scene.ts";
+import { type Span, widthOfSpans, writeSpans } from "../diagram/spans.ts";
+import { countingVariants } from "../diagram/tally.ts";
+import { gridWidth, tellingColumns } from "../log-grid/columns.ts";
+import { drawGrid, gridHeight, lineOfLog, type Pitch } from "../log-grid/grid.ts";
+import { legendLines } from "../log-grid/legend.ts";
+import { sceneLogs } from "../log-grid/logs.ts";
+import { printable } from "../text/format.ts";
+import type { Paint } from "../text/paint.ts";
+import { FRAME_ROWS, panel } from "./layout.ts";
+
+interface LogsLayout {
+  readonly columns: number;
+  readonly rows: number;
+  readonly pitch: Pitch;
+  /** Without a ring above it, the panel also shows the roles, timers and messages. */
+  readonly hasLanes: boolean;
+}
+
+const NAME_MAX_WIDTH = 10;
+const ROLE_WIDTH = 11;
+const TIMER_WIDTH = 12;
+const LANE = { share: 0.25, maxWidth: 46 } as const;
+
+/** The lanes make way for growing logs in steps of this width, so that they rarely move. */
+const GROWTH_STEP = 12;
+
+/** The frame, the grid, and a line for what is being counted. */
+export function sceneLogsHeight({ nodes }: Scene, pitch: Pitch): number {
+  return FRAME_ROWS + gridHeight(nodes.length, pitch) + 1;
+}
+
+/** The logs of a scene, with a legend in the bottom border and in any spare rows. */
+export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): readonly string[] {
+  const { pitch, hasLanes } = layout;
+  const canvas = new Canvas(layout.columns - 2, Math.max(0, layout.rows - FRAME_ROWS));
+  const left = drawNames(canvas, scene, layout);
+  const width = canvas.width - left - 1 - (hasLanes ? Math.floor(canvas.width * LANE.share) : 0);
+  const logs = sceneLogs(scene);
+  const columns = tellingColumns(logs, width);
+  const signs = drawGrid(canvas, left, { logs, columns, pitch });
+  if (hasLanes) {
+    const taken = Math.ceil(gridWidth(columns) / GROWTH_STEP) * GROWTH_STEP;
+    drawLanes(canvas, scene, left + Math.min(width, Math.max(taken, 2 * GROWTH_STEP)), pitch);
+  }
+  if (scene.nodes.some(({ workings }) => (workings?.timer ?? null) !== null)) signs.add("timer");
+  const spare = Math.max(0, layout.rows - sceneLogsHeight(scene, pitch));
+  const counts = fitting(countingVariants(scene), canvas.width - 3);
+  const y = gridHeight(logs.length, pitch) + (spare > 2 ? 1 : 0);
+  writeSpans(canvas, { x: 2, y }, counts, canvas.width - 3);
+  const legend = legendLines(
+    signs,
+    { columns: canvas.width - 3, rows: Math.min(3, spare + 1) },
+    paint,
+  );
+  const last = legend.pop();
+  const fault = hasLanes ? networkFault(scene) : null;
+  const heading = {
+    title: fault === null ? "Logs" : `Logs, ${printable(fault)}`,
+    caption:
+      fault === null ? "a box is an entry, and its number is its term" : "a box shows its term",
+    footer: last === undefined ? "" : ` ${last} `,
+  };
+  return panel(heading, layout, paint, () => [
+    ...canvas.lines(paint).slice(0, canvas.height - legend.length),
+    ...legend.map((line) => `  ${line}`),
+  ]);
+}
+
+function fitting(variants: readonly Span[][], width: number): Span[] {
+  return variants.find((spans) => widthOfSpans(spans) <= width) ?? variants.at(-1) ?? [];
+}
+
+/** Draws what is left of the grid, and returns the column at which the grid starts. */
+function drawNames(canvas: Canvas, { nodes }: Scene, { pitch, hasLanes }: LogsLayout): number {
+  const nameWidth = Math.min(
+    NAME_MAX_WIDTH,
+    Math.max(2, ...nodes.map(({ id }) => cellsOf(id).length)),
+  );
+  const prefix = canvas.width >= 100 ? "term " : "T";
+  const terms = nodes.map(({ term }) => (term === null ? "" : prefix + term));
+  const roleX = nameWidth + 4;
+  const termX = roleX + ROLE_WIDTH + 1;
+  const left = hasLanes ? termX + Math.max(0, ...terms.map(({ length }) => length)) + 1 : roleX + 1;
+  canvas.write({ x: left - 6, y: 0 }, "index", "dim");
+  for (const [row, node] of nodes.entries()) {
+    const y = lineOfLog(row, pitch);
+    canvas.write({ x: 2, y }, nameOf(node, nameWidth), node.role === "leader" ? "leader" : "bold");
+    if (!hasLanes) continue;
+    if (node.isFocus) canvas.write({ x: 0, y }, "▸", "accent");
+    writeSpans(canvas, { x: roleX, y }, roleOf(node, ROLE_WIDTH, false), ROLE_WIDTH);
+    canvas.write({ x: termX, y }, terms[row] ?? "", termInk(node));
+    if (pitch === 1) continue;
+    writeSpans(canvas, { x: roleX, y: y + 1 }, timerBar(node, left - roleX), left - roleX);
+  }
+  return left;
+}
+
+/** A lane without a message shows its node's timer and vote instead. */
+function drawLanes(canvas: Canvas, scene: Scene, x: number, pitch: Pitch): void {
+  const width = Math.min(LANE.maxWidth, canvas.width - x - 1);
+  const lanes = assignLanes(scene.messages, Math.min(2, pitch));
+  canvas.write({ x, y: 0 }, "messages".padEnd(width - 7) + (width > 15 ? "from/to" : ""), "dim");
+  for (const [row, node] of scene.nodes.entries()) {
+    const y = lineOfLog(row, pitch);
+    const own = lanes.get(node.id) ?? [];
+    for (const [line, lane] of own.entries()) drawLane(canvas, { x, y: y + line }, width, lane);
+    if (own.length > 0) continue;
+    const timer = pitch === 1 ? timerBar(node, Math.max(TIMER_WIDTH, width - 12)) : [];
+    const variants = [...remarksOn(node).map((remark) => timer.concat(remark)), timer];
+    writeSpans(canvas, { x, y }, fitting(variants, width), width);
+  }
+}

@@ -1,0 +1,223 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import fc from "fast-check";
+import type {
+  Scene,
+  SceneEntry,
+  SceneMessage,
+  SceneNode,
+  Workings,
+} from "../../src/dash/diagram/scene.ts";
+import { sceneLines } from "../../src/dash/screens/scene-page.ts";
+import { toAscii } from "../../src/dash/text/ascii.ts";
+import { widthOf } from "../../src/dash/text/format.ts";
+import { createPaint } from "../../src/dash/text/paint.ts";
+import { sceneHeader } from "../../src/dash/widgets/scene-header.ts";
+import { anyScene, sceneOf } from "./scenes.ts";
+
+const PAINT = createPaint("none");
+
+/** What terminals of 80x24 and 120x40 leave below a caption. */
+const SMALL = { columns: 80, rows: 15 };
+const LARGE = { columns: 120, rows: 32 };
+
+/** A number stands for an entry that has only a term. */
+type Entry = number | (Partial<SceneEntry> & { term: number });
+
+function holding(entries: readonly Entry[], commitIndex: number, more: Partial<Workings> = {}) {
+  const before = more.snapshot?.index ?? 0;
+  const log = entries.map((entry, at): SceneEntry => ({
+    index: before + at + 1,
+    name: null,
+    stage: before + at < commitIndex ? "applied" : "stored",
+    ...(typeof entry === "number" ? { term: entry, kind: "bare" } : entry),
+  }));
+  const workings = { log, timer: null, tally: null, ...more };
+  return { lastIndex: before + log.length, commitIndex, workings };
+}
+
+function moving(nodes: readonly Partial<SceneNode>[], more: Partial<Scene> = {}): Scene {
+  const scene = sceneOf(
+    nodes.length,
+    Object.fromEntries(nodes.map((node, at) => [`n${at + 1}`, node])),
+  );
+  return { ...scene, links: [], isMoving: true, ...more };
+}
+
+function request(from: string, to: string, label: string, progress = 0.5): SceneMessage {
+  return { from, to, label, verdict: "request", progress };
+}
+
+function draw(scene: Scene, size = SMALL): string[] {
+  return [
+    sceneHeader(scene, { name: "lab", right: "" }, size.columns, PAINT),
+    ...sceneLines({ scene, sentence: "The sentence." }, size, PAINT),
+  ];
+}
+
+function rowOf(scene: Scene, id: string): string {
+  return draw(scene).find((line) => line.startsWith(`│  ${id}  `)) ?? "";
+}
+
+const FIGURE_7 = [
+  "11144556668",
+  "111445566",
+  "1114",
+  "11144556666",
+  "111445566677",
+  "1114444",
+  "11122233333",
+];
+const NEXT = new Map([10, 5, 11, 11, 6, 4].map((index, at) => [`n${at + 2}`, index]));
+const START: Entry[] = [
+  { term: 6, kind: "members" },
+  { term: 6, kind: "noop" },
+  { term: 6 },
+  { term: 6, name: "x=1" },
+];
+const RETRIED: Entry[] = [
+  ...START,
+  { term: 7, kind: "noop" },
+  { term: 7, name: "x=1", stage: "duplicate" },
+];
+const JOINT: Entry[] = [...START, { term: 7, kind: "joint" }];
+const TIMER = { timer: { leftMs: 7000, longestMs: 12_000 } };
+
+const PAGES = {
+  "figure-7": moving(
+    FIGURE_7.map((terms) =>
+      Object.assign(holding(Array.from(terms, Number), 3, { nextIndex: NEXT }), { term: 8 }),
+    ),
+    {
+      messages: [
+        request("n1", "n2", "AppendEntries"),
+        { ...request("n7", "n1", "rejected"), verdict: "refused" },
+      ],
+    },
+  ),
+  "two-leaders": moving(
+    [
+      holding(RETRIED, 6),
+      holding(RETRIED, 6, TIMER),
+      holding(RETRIED, 6, TIMER),
+      {
+        ...holding([...START, { term: 6, name: "x=2" }], 4, {
+          tally: { of: "confirmations", count: 2, needed: 3 },
+        }),
+        role: "deposedLeader",
+        term: 6,
+      },
+      { ...holding(START, 4, TIMER), term: 6, votedFor: "n4" },
+    ],
+    {
+      sides: [
+        { nodes: ["n1", "n2", "n3"], hasQuorum: true },
+        { nodes: ["n4", "n5"], hasQuorum: false },
+      ],
+      messages: [request("n4", "n5", "AppendEntries")],
+    },
+  ),
+  "far-behind": moving(
+    [
+      holding([{ term: 7, name: "y=2" }], 41, { snapshot: { index: 40, term: 7 } }),
+      holding([7, { term: 7, name: "y=2" }], 41, { snapshot: { index: 39, term: 7 } }),
+      holding(START, 4),
+    ],
+    { messages: [request("n1", "n3", "InstallSnapshot")] },
+  ),
+  "both-majorities": moving(
+    [
+      holding(JOINT, 4, {
+        tally: { of: "copies", index: 5, count: 2, needed: 2, inNew: { count: 2, needed: 3 } },
+      }),
+      holding(JOINT, 4),
+      holding(START, 4),
+      { ...holding(START, 4), member: "joining" },
+      { ...holding(START, 4), member: "joining" },
+    ],
+    {
+      joint: { old: ["n1", "n2", "n3"], new: ["n1", "n2", "n3", "n4", "n5"] },
+      messages: ["n3", "n4", "n5"].map((id) => request("n1", id, "AppendEntries")),
+    },
+  ),
+};
+
+for (const [name, scene] of Object.entries(PAGES)) {
+  test(`scene page: ${name} is drawn as approved, at both sizes and in ASCII`, (t) => {
+    const ascii = draw(scene, LARGE).map(toAscii);
+    assert.doesNotMatch(ascii.join(""), /\?/u);
+    const lines = [...draw(scene), ...draw(scene, LARGE), ...draw(scene).map(toAscii)];
+    const path = join(import.meta.dirname, "diagrams", `${name}.txt`);
+    t.assert.fileSnapshot(lines.map((line) => `${line.trimEnd()}\n`).join(""), path, {
+      serializers: [String],
+    });
+  });
+}
+
+test("log grid: entries that differ from the leader's are conflicts, and only while it leads", () => {
+  const logs = [holding([11, 112], 1), holding([11, 12, 12], 1)] as const;
+  const led = moving([{ ...logs[0], term: 112 }, logs[1]]);
+  assert.match(rowOf(led, "n2"), /│ 11 ┃ 12! │ 12!│/u);
+  assert.match(draw(led).join(""), /! conflict/u);
+  assert.doesNotMatch(draw(moving([{ ...logs[0], role: "down" }, logs[1]])).join(""), /!/u);
+});
+
+test("log grid: a write stays in sight behind more bookkeeping than fits", () => {
+  const log = [...START, ...Array.from({ length: 35 }, () => ({ term: 7 }))];
+  assert.match(rowOf(moving([holding(log, 39)]), "n1"), /6 x=1✓│…│7/u);
+});
+
+test("log grid: only an applied write has a check mark", () => {
+  const stages = ["applied", "duplicate", "refused", "committed", "stored"] as const;
+  const cells = stages.map((stage) => {
+    const node = holding([{ term: 7, name: "x=1", stage }], stage === "stored" ? 0 : 1);
+    return /[│┃] 7 (.*?) [│┃]/u.exec(rowOf(moving([node]), "n1"))?.[1];
+  });
+  assert.deepEqual(cells, ["x=1✓", "x=1 skipped", "x=1 refused", "x=1", "(x=1)"]);
+});
+
+test("lanes: a request moves towards its receiver, and two like requests name both senders", () => {
+  const [early = "", late = ""] = [0.1, 0.9].map((progress) => {
+    const messages = ["n1", "n2"].map((id) => request(id, "n3", "RequestVote", progress));
+    return rowOf(
+      moving([holding([1], 1), holding([1], 1), holding([1], 1), holding([1], 1)], { messages }),
+      "n3",
+    );
+  });
+  assert.match(late, /◄RequestVote─+ n1,n2/u);
+  assert.ok(late.indexOf("◄") < early.indexOf("◄"));
+});
+
+test("scene header: a leader that is cut off is still named, and a dead one is not", () => {
+  const sides = [
+    { nodes: ["n1"], hasQuorum: false },
+    { nodes: ["n2", "n3"], hasQuorum: true },
+  ];
+  assert.match(draw(moving([{}, {}, {}], { sides }))[0] ?? "", /DEGRADED {2}3\/3 up {2}leader n1/u);
+  assert.match(
+    draw(moving([{ role: "down" }, {}, {}]))[0] ?? "",
+    /NO LEADER {2}2\/3 up {2}term 7/u,
+  );
+});
+
+test("scene page: any scene fits any screen, with its sentence", () => {
+  const sizes = fc.record({
+    columns: fc.integer({ min: 60, max: 160 }),
+    rows: fc.integer({ min: 6, max: 50 }),
+  });
+  const entry = fc.record({ term: fc.nat(200), name: fc.constantFrom(null, "x=1", "诗=床前") });
+  const logs = fc.array(fc.array(entry, { maxLength: 40, size: "max" }), { maxLength: 9 });
+  fc.assert(
+    fc.property(anyScene, logs, sizes, (scene, entries, size) => {
+      const nodes = scene.nodes.map((node, at) => ({ ...node, ...holding(entries[at] ?? [], at) }));
+      const lines = draw({ ...scene, nodes, isMoving: true }, size);
+      assert.equal(lines.length, size.rows + 1);
+      assert.ok(lines.includes(" The sentence."));
+      for (const line of lines) {
+        assert.ok(widthOf(line) <= size.columns && !line.includes("\u001B"), line);
+      }
+    }),
+    { numRuns: 40, seed: 1 },
+  );
+});
