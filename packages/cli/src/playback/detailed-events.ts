@@ -8,6 +8,7 @@ export class DetailedEvents {
   events: TraceEvent[] = [];
   readonly #max: number;
   readonly #lastMessages = new Map<string, Message>();
+  readonly #clientReads = new Set<number>();
   /** How many of the last events rest on the replay alone so far. */
   #unsettled = 0;
 
@@ -17,10 +18,13 @@ export class DetailedEvents {
 
   /** @param core - null once the replay has diverged */
   add(event: TraceEvent, core: RaftCore | null): void {
+    const { fact } = event;
+    if (fact.kind === "read") this.#clientReads.add(fact.requestId);
+    if (fact.kind === "readDone" && !this.#clientReads.delete(fact.requestId)) return;
     const last = this.events.at(-1);
-    const isStart = event.fact.kind === "start";
+    const isStart = fact.kind === "start";
     if (isStart) this.#lastMessages.clear();
-    const detail = core === null ? undefined : detailOf(core, last?.detail);
+    const detail = core === null ? undefined : detailOf(core, last?.detail, this.#clientReads);
     this.events.push({
       ...event,
       // The time of a tick is an estimate, which the next reading of the clock may fall short of.

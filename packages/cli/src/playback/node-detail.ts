@@ -26,11 +26,21 @@ export interface NodeDetail extends LogEnd {
   readonly configurationIndex: number;
   /** Empty unless it leads. */
   readonly peers: ReturnType<RaftCore["view"]>["peers"];
-  /** The followers that have confirmed its leadership, while a read waits for that (Diss. §6.4). */
-  readonly confirmedBy: readonly NodeId[] | null;
+  /** Null unless a client's read, or a follower's, waits for one. */
+  readonly round: ReadRound | null;
 }
 
-export function detailOf(core: RaftCore, before: NodeDetail | undefined): NodeDetail {
+/** A round in which a leader has its leadership confirmed (Diss. §6.4). */
+export interface ReadRound {
+  readonly requestIds: readonly number[];
+  readonly confirmedBy: readonly NodeId[];
+}
+
+export function detailOf(
+  core: RaftCore,
+  before: NodeDetail | undefined,
+  clientReads: ReadonlySet<number>,
+): NodeDetail {
   const view = core.view();
   const { leaderId, durableIndex, lastApplied, configuration, configurationIndex, peers } = view;
   const index = view.snapshotIndex;
@@ -43,14 +53,24 @@ export function detailOf(core: RaftCore, before: NodeDetail | undefined): NodeDe
     configuration,
     configurationIndex,
     peers,
-    confirmedBy: view.round > view.confirmedRound ? confirmersOf(core) : null,
+    round: view.round > view.confirmedRound ? roundOf(core, clientReads) : null,
   };
 }
 
-function confirmersOf(core: RaftCore): NodeId[] | null {
-  const { roundInFlight = null, progress = [] } = core.image().leader ?? {};
+function roundOf(core: RaftCore, clientReads: ReadonlySet<number>): ReadRound | null {
+  const { roundInFlight = null, waitingReads = [], progress = [] } = core.image().leader ?? {};
   if (roundInFlight === null) return null;
-  return progress.flatMap(({ plain }) => (plain.ackedRound >= roundInFlight.round ? plain.id : []));
+  const idsOf = (reads: typeof roundInFlight.reads): number[] =>
+    reads
+      .filter((one) => one.from !== null || clientReads.has(one.requestId))
+      .map((one) => one.requestId);
+  const [requestIds, next] = [idsOf(roundInFlight.reads), idsOf(waitingReads)];
+  // The replies of this round prove nothing to a read that arrived after it began.
+  if (requestIds.length === 0) {
+    return next.length === 0 ? null : { requestIds: next, confirmedBy: [] };
+  }
+  const confirmed = progress.filter(({ plain }) => plain.ackedRound >= roundInFlight.round);
+  return { requestIds, confirmedBy: confirmed.map(({ plain }) => plain.id) };
 }
 
 function logOf(core: RaftCore, firstLogIndex: number, known: LogEnd["log"]): LogEnd["log"] {

@@ -44,8 +44,9 @@ export type Fact =
   /** The trace begins, with a new process or after a gap. */
   | { readonly kind: "start" }
   | { readonly kind: "snapshot"; readonly index: number; readonly from: NodeId | null }
-  | { readonly kind: "read" }
-  | { readonly kind: "readDone"; readonly isConfirmed: boolean }
+  /** A client's read. Those that a node makes for itself have neither of these facts. */
+  | { readonly kind: "read"; readonly requestId: number }
+  | { readonly kind: "readDone"; readonly requestId: number; readonly isConfirmed: boolean }
   | { readonly kind: "persisted"; readonly index: number }
   /** `holders`: on a leader, the voters that are known to have stored up to each index. */
   | {

@@ -114,8 +114,14 @@ export class TraceReader {
       this.#turn(turn, decisions.turns[at + 1]?.before);
     }
     if (kind === "persisted") this.#persisted(whole(first), durableIndex);
-    if (kind === "readIndex") this.#note({ kind: "read" });
+    if (kind === "readIndex" && first === true) this.#clientRead();
     this.#readEffects(row, effects);
+  }
+
+  #clientRead(): void {
+    const { core } = this.#node;
+    if (core === null || this.#detailed === null) return;
+    this.#note({ kind: "read", requestId: core.image().plain.nextReadId - 1 });
   }
 
   #readEffects(row: Row, effects: readonly Row[]): void {
@@ -124,7 +130,11 @@ export class TraceReader {
       else if (effect[0] === "apply") this.#apply(effect);
       else if (effect[0] === "result") this.#readResult(row, effect);
       else if (effect[0] === "reads") {
-        this.#note({ kind: "readDone", isConfirmed: effect[2] !== null });
+        this.#note({
+          kind: "readDone",
+          requestId: Number(effect[1]),
+          isConfirmed: effect[2] !== null,
+        });
       }
     }
   }

@@ -65,7 +65,7 @@ class Watched {
       await setImmediate();
     }
     const { scene, sentence, problem } = dash.press().moment ?? assert.fail("no live view");
-    assert.equal(problem, null);
+    if (problem !== null) throw new Error(problem);
     const { messages, nodes } = scene;
     const labels = [...new Set(messages.map(({ label }) => label))];
     return { sentence, nodes, messages, labels, screen: dash.screen() };
@@ -178,6 +178,70 @@ test("live view: a deposed leader's write is never shown as committed", async ()
   const { sentence, nodes } = await watched.pass(3000);
   assert.match(sentence, /^n1 drops entry 2 \(with x=1\): never committed/u);
   assert.doesNotMatch(JSON.stringify(nodes), /x=1/u);
+});
+
+test("live view: a split brain has two leaders, and the old one's write and read get nowhere", async () => {
+  const watched = await Watched.led();
+  const { real } = watched;
+  real.cluster.isolate("n1");
+  watched.put("n1", "1");
+  watched.timeOut("n2");
+  const { sentence, nodes } = await watched.pass(1250);
+  assert.deepEqual(
+    nodes.slice(0, 2).map(({ role }) => role),
+    ["deposedLeader", "leader"],
+  );
+  assert.match(sentence, /n1 has not heard of that term and still leads term 1/u);
+  assert.match(
+    (await watched.pass(1000)).sentence,
+    /lacks x=1 of term 1.*never be committed.*n1 will/u,
+  );
+  real.cluster.read("n1");
+  assert.match((await watched.pass(250)).sentence, /^n1 holds a read.* 1 of the 3 confirmations/u);
+});
+
+test("live view: a message that is dropped is not seen to arrive, and is not counted", async () => {
+  const watched = await Watched.led();
+  watched.real.drops = ({ type }) => type === "AppendEntriesReply";
+  watched.put("n1", "1");
+  const replies = new Set<string>();
+  for (let frame = 0; frame < 15; frame++) {
+    const { messages, nodes } = await watched.pass(100);
+    assert.equal(nodes[0]?.workings?.tally?.count, 1);
+    for (const { label, progress } of messages.filter((one) => one.label.includes("stored"))) {
+      assert.ok(progress < 1);
+      replies.add(label);
+    }
+  }
+  assert.deepEqual([...replies], ["stored up to 2", "not received: stored 2"]);
+});
+
+test("live view: a node whose trace cannot be read is drawn from its status, with a warning", async () => {
+  const watched = await Watched.led();
+  watched.real.traces.delete("n1");
+  watched.timeOut("n2");
+  await assert.rejects(watched.pass(2500), /n1's messages are missing/u);
+  const { role, term, workings } = watched.dash.press().moment?.scene.nodes[0] ?? {};
+  assert.deepEqual([role, term, workings?.log.map((entry) => entry.term)], ["follower", 2, [1, 2]]);
+});
+
+test("live view: a client's read is told, but not one that a node makes for itself", async () => {
+  const watched = await Watched.led();
+  watched.real.cluster.readAnswered = () => undefined;
+  const readAt = async (id: NodeId, isForClient: boolean): Promise<string> => {
+    watched.real.input(id, (core) => core.readIndex(isForClient));
+    const shown = [];
+    for (let frame = 0; frame < 5; frame++) {
+      const { labels, sentence } = await watched.pass(450);
+      shown.push(...labels, sentence);
+    }
+    return shown.join();
+  };
+  for (const id of ["n1", "n2"]) assert.doesNotMatch(await readAt(id, false), /read|confirm|\?/u);
+  assert.match(
+    await readAt("n2", true),
+    /ReadIndex.*still leader\?.*confirmed.*read at 1.*n2 can answer/u,
+  );
 });
 
 test("live view: in random runs, every arrow was sent, and every screen fits", async () => {

@@ -24,11 +24,13 @@ export interface TracedClusterOptions {
   readonly size: number;
   /** Each node's clock is wrong by up to this much. */
   readonly skewMs?: number;
+  readonly delayMinMs?: number;
   readonly delayMaxMs?: number;
   /** Every message takes this long, and elections are those of `up --slow`. */
   readonly slowMs?: number;
   readonly lossRate?: number;
   readonly plainElections?: boolean;
+  readonly trailingEntries?: number;
   readonly segmentCells?: number;
 }
 
@@ -52,7 +54,7 @@ export class TracedCluster {
   readonly #writing = new Set<NodeId>();
 
   constructor(options: TracedClusterOptions) {
-    const { seed, size, skewMs = 0, segmentCells = 128 * 1024 } = options;
+    const { seed, size, skewMs = 0, trailingEntries = 4, segmentCells = 128 * 1024 } = options;
     this.#options = options;
     this.random = new SeededRandom(`playback ${seed}`);
     const ids = Array.from({ length: size }, (_, at) => `n${at + 1}`);
@@ -72,7 +74,7 @@ export class TracedCluster {
       isChecked: false,
       config:
         options.slowMs === undefined
-          ? {}
+          ? { trailingEntries }
           : { plainElections: true, heartbeatTicks: 200, electionTicks: 600 },
       coreClass: function (...given: Parameters<typeof create>) {
         return create(...given);
@@ -189,7 +191,7 @@ export class TracedCluster {
 
   /** Like TCP, a link keeps the order of its messages. */
   #post(from: NodeId, to: NodeId, message: RaftMessage): void {
-    const { delayMaxMs = 2, lossRate = 0, slowMs = 1 } = this.#options;
+    const { delayMaxMs = 2, lossRate = 0, delayMinMs = 1, slowMs = delayMinMs } = this.#options;
     const posted = { from, to, message };
     this.sent.push({ ...posted, atMs: this.nowMs });
     if (message.type === "InstallSnapshot") this.traces.get(from)?.chunkSent(to, message);

@@ -298,13 +298,13 @@ export class RaftDriver<Result> {
   }
 
   /** Calls `done` once, when the state machine may be read linearizably or the read has failed. */
-  readIndex(done: (outcome: ReadOutcome) => void): void {
+  readIndex(done: (outcome: ReadOutcome) => void, isForClient = false): void {
     if (this.#stopping) {
       done({ kind: "failed", code: "stopping", leaderId: null });
       return;
     }
     this.#wake();
-    this.#reads.add(this.#core.readIndex(), done);
+    this.#reads.add(this.#core.readIndex(isForClient), done);
     this.#scheduleStep();
   }
 

@@ -13,7 +13,14 @@ export interface CoreImage {
   /** Every plain-data field, including those that this type does not list. */
   readonly plain: Pick<
     RaftState,
-    "config" | "currentTerm" | "votedFor" | "leaderId" | "commitIndex" | "snapshot" | "voteFloor"
+    | "config"
+    | "currentTerm"
+    | "votedFor"
+    | "leaderId"
+    | "commitIndex"
+    | "snapshot"
+    | "voteFloor"
+    | "nextReadId"
   >;
   readonly beforeFirst: EntryId;
   readonly persistence: PersistenceImage;

@@ -259,8 +259,11 @@ export class RaftCore implements LiveView {
     this.#state.applyingIsPaused = isPaused;
   }
 
-  /** Requests a linearizable read. A current or later output confirms or aborts it by this id. */
-  readIndex(): RequestId {
+  /**
+   * Requests a linearizable read. A current or later output confirms or aborts it by this id. Only a
+   * trace notes whether it is for a client.
+   */
+  readIndex(_isForClient = true): RequestId {
     return requestRead(this.#state);
   }
 

@@ -71,14 +71,14 @@ export class ProgressMonitor implements DriverObserver {
   }
 
   /** Like the driver's `readIndex`, but fails if the member is stuck, or becomes so. */
-  readIndex(done: (outcome: ReadOutcome) => void): void {
+  readIndex(done: (outcome: ReadOutcome) => void, isForClient = false): void {
     const refusal = this.refusal();
     if (refusal !== null) return done(refusal);
     const finish = (outcome: ReadOutcome): void => {
       if (this.#reads.delete(finish)) done(outcome);
     };
     this.#reads.add(finish);
-    this.#node.driver.readIndex(finish);
+    this.#node.driver.readIndex(finish, isForClient);
   }
 
   onMessageReceived(_from: NodeId, message: RaftMessage): void {

@@ -79,6 +79,7 @@ export class NodeTrace implements TraceSink {
     const core = new TracedCore(this, ...given);
     core.recordState();
     this.#beginSegment(core);
+    this.beforeInput();
     return core;
   }
 

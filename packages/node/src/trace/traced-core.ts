@@ -78,8 +78,9 @@ export class TracedCore extends RaftCore {
     return result;
   }
 
-  override readIndex(): RequestId {
-    this.#sink.cells.push("readIndex", END);
+  override readIndex(isForClient = true): RequestId {
+    this.#sink.beforeInput?.();
+    this.#sink.cells.push("readIndex", isForClient, END);
     return super.readIndex();
   }
 
@@ -113,6 +114,7 @@ export class TracedCore extends RaftCore {
   }
 
   override changeMembers(target: ConfigurationTarget, options: ChangeOptions): ChangeResult {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("changeMembers", JSON.stringify([target, options]), END);
     return this.#result(super.changeMembers(target, options));
   }
@@ -128,6 +130,7 @@ export class TracedCore extends RaftCore {
   }
 
   override snapshotTaken(index: LogIndex, keepsTrailing = true): SnapshotPoint | null {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("snapshotTaken", index, ...(keepsTrailing ? [] : [false]), END);
     return this.#result(super.snapshotTaken(index, keepsTrailing));
   }
@@ -139,6 +142,7 @@ export class TracedCore extends RaftCore {
   }
 
   override snapshotReceived(chunk: SnapshotChunk): boolean {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("snapshotReceived", chunk.from);
     writeMessage(this.#sink.cells, chunk.message);
     return this.#result(super.snapshotReceived(chunk));

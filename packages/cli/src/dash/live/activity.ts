@@ -19,8 +19,10 @@ export interface Activity {
 
 /** Whether this is a heartbeat, or a reply to one, that brings no news and changes nothing. */
 export function isIdle(event: TraceEvent): boolean {
-  if (!isExchange(event) || !repeats(event.fact.message, event.previous)) return false;
-  const { before, after, detail, detailBefore } = event;
+  const { before, after, detail, detailBefore, previous } = event;
+  // Only the leader's end knows whether a read waits for a new round.
+  const isReading = (detail?.round ?? detailBefore?.round ?? null) !== null;
+  if (!isExchange(event) || !repeats(event.fact.message, previous, isReading)) return false;
   return (
     before.role === after.role &&
     before.term === after.term &&
@@ -29,16 +31,18 @@ export function isIdle(event: TraceEvent): boolean {
   );
 }
 
-function repeats(message: Message, previous: Message | undefined): boolean {
+function repeats(message: Message, previous: Message | undefined, isReading: boolean): boolean {
   if (message.type === "AppendEntries" && previous?.type === message.type) {
     return (
       message.lastIndex === message.prevLogIndex &&
       message.leaderCommit === previous.leaderCommit &&
-      message.round === previous.round
+      (!isReading || previous.round === message.round)
     );
   }
   if (message.type !== "AppendEntriesReply" || previous?.type !== message.type) return false;
   return (
-    message.success && message.matchIndex <= previous.matchIndex && message.round === previous.round
+    message.success &&
+    message.matchIndex <= previous.matchIndex &&
+    (!isReading || previous.round === message.round)
   );
 }

@@ -2,7 +2,7 @@ import type { AppendEntriesReply, InstallSnapshot } from "@quorate/wire";
 import type { Append, Exchanged, TraceEvent } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
 import { between, named } from "./entries.ts";
-import type { Situation } from "./situation.ts";
+import { confirmers, isClientRead, type Situation } from "./situation.ts";
 
 type Labels = Pick<SceneMessage, "label" | "shortLabel" | "isRoutine">;
 
@@ -12,6 +12,9 @@ function notable(label: string, shortLabel = label): Labels {
 
 export function labelsOf(event: TraceEvent<Exchanged>, situation: Situation): Labels {
   const { message } = event.fact;
+  if ("requestId" in message && !isClientRead(message.requestId, situation)) {
+    return { label: message.type, isRoutine: true };
+  }
   switch (message.type) {
     case "AppendEntries":
       return appendLabels(message, event, situation);
@@ -73,7 +76,7 @@ function appendLabels(message: Append, event: TraceEvent, situation: Situation):
 function heartbeatLabels(message: Append, event: TraceEvent, situation: Situation): Labels {
   const { previous, detail, fact } = event;
   if (fact.kind === "send" && previous?.type === "AppendEntries") {
-    if (message.round > previous.round && (detail?.confirmedBy ?? null) !== null) {
+    if (message.round > previous.round && confirmers(detail, situation) !== null) {
       return notable("heartbeat: still leader?", "still leader?");
     }
     const committed = named(
@@ -96,8 +99,20 @@ function successLabels(
     return notable(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
   }
   const { previous } = event;
-  const isEcho = previous?.type === reply.type && round > previous.round;
+  const isEcho =
+    previous?.type === reply.type && round > previous.round && isReadRound(reply, situation);
   return isEcho ? notable("confirmed") : { label: "ok", isRoutine: true };
+}
+
+function isReadRound({ term, round }: AppendEntriesReply, situation: Situation): boolean {
+  return situation.recent.some(
+    ({ fact, detail }) =>
+      fact.kind === "send" &&
+      fact.message.type === "AppendEntries" &&
+      fact.message.term === term &&
+      fact.message.round === round &&
+      confirmers(detail, situation) !== null,
+  );
 }
 
 function rejectionLabels({

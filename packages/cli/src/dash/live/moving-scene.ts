@@ -114,6 +114,7 @@ function workingsOf(node: OutsideNode, commitIndex: number | null, situation: Si
   if (state === undefined) return { ...kept, timer, tally: null };
   const tally = tallyOf(state, situation);
   if (state.after.role !== "leader") return { ...kept, timer, tally };
-  const nextIndex = new Map(state.detail?.peers.map((peer) => [peer.id, peer.nextIndex]));
+  const followers = state.detail?.peers.filter(({ isDeparting }) => !isDeparting);
+  const nextIndex = new Map(followers?.map((peer) => [peer.id, peer.nextIndex]));
   return { ...kept, timer: null, tally, nextIndex };
 }

@@ -20,7 +20,7 @@ export interface Situation extends Activity, Outside {
 }
 
 export function situationOf(activity: Activity, outside: Outside): Situation {
-  const { nowMs, flightMs, nodes } = outside;
+  const { nowMs, nodes } = outside;
   const events = activity.events.filter(({ atMs }) => atMs <= nowMs);
   const states = new Map<NodeId, LiveEvent>();
   for (const event of events) states.set(event.nodeId, event);
@@ -38,12 +38,16 @@ export function situationOf(activity: Activity, outside: Outside): Situation {
     ...activity,
     ...outside,
     events,
-    recent: events.filter((one) => nowMs - one.atMs < READING_FLIGHTS * flightMs && !isIdle(one)),
+    recent: events.filter((one) => isFresh(one.atMs, outside) && !isIdle(one)),
     states,
     running,
     leaders,
     configuration: (leaders[0] ?? newest)?.configuration ?? null,
   };
+}
+
+export function isFresh(atMs: number, { nowMs, flightMs }: Outside): boolean {
+  return nowMs - atMs < READING_FLIGHTS * flightMs;
 }
 
 function lastTermOf({ detail }: LiveEvent): number {
@@ -71,6 +75,19 @@ export function knownCopies({ nodeId, detail }: LiveEvent, index: number): NodeI
   const { peers = [], durableIndex = 0 } = detail ?? {};
   const all = [{ id: nodeId, matchIndex: durableIndex }, ...peers];
   return all.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id);
+}
+
+export function isClientRead(requestId: number, { events }: Situation): boolean {
+  return events.some(({ fact }) => fact.kind === "read" && fact.requestId === requestId);
+}
+
+/** The followers that have confirmed a leader. Null unless a client's read waits for that. */
+export function confirmers(
+  detail: LiveEvent["detail"],
+  situation: Situation,
+): readonly NodeId[] | null {
+  const { requestIds = [], confirmedBy = null } = detail?.round ?? {};
+  return requestIds.some((id) => isClientRead(id, situation)) ? confirmedBy : null;
 }
 
 /** How many of `ids` are voters: of C_old and of C_new, in a joint configuration. */

@@ -3,14 +3,15 @@ import { isExchange, isTurn } from "../../playback/trace-event.ts";
 import type { Tally } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
 import { between, committedBy, named } from "./entries.ts";
-import { countIn, knownCopies, type Situation } from "./situation.ts";
+import { confirmers, countIn, knownCopies, type Situation } from "./situation.ts";
 
 /** What a node is counting. It includes only the replies that the node has received. */
 export function tallyOf(state: LiveEvent, situation: Situation): Tally | null {
   const { nodeId, after, detail, configuration } = state;
   if (after.votes !== null) return { of: "votes", ...countIn(configuration, after.votes.from) };
   if (after.role !== "leader" || detail === undefined) return null;
-  if (detail.confirmedBy !== null) return confirmations(state, detail.confirmedBy);
+  const confirmedBy = confirmers(detail, situation);
+  if (confirmedBy !== null) return confirmations(state, confirmedBy);
   const own = situation.recent.filter(
     (one) => one.nodeId === nodeId && one.after.term === after.term,
   );
@@ -40,8 +41,8 @@ function lastMajority(
     }
     const committed = committedBy(event);
     if (named(committed, situation).length > 0) return copies(state, after.commitIndex);
-    const earlier = detailBefore?.confirmedBy ?? null;
-    if (fact.kind === "receive" && earlier !== null && detail?.confirmedBy === null) {
+    const earlier = confirmers(detailBefore, situation);
+    if (fact.kind === "receive" && earlier !== null && detail?.round === null) {
       return confirmations(event, [...earlier, fact.peer]);
     }
   }

@@ -102,7 +102,7 @@ export class ReadRequests {
       this.#batch = [];
       progress.readIndex((outcome) => {
         for (const waiter of batch) waiter(outcome);
-      });
+      }, true);
     });
   }
 

@@ -6,7 +6,7 @@ import {
   type TraceEvent,
 } from "../../../playback/trace-event.ts";
 import type { LiveEvent } from "../activity.ts";
-import { idsOf, reaches, type Situation, stillLeading } from "../situation.ts";
+import { idsOf, isFresh, reaches, type Situation, stillLeading } from "../situation.ts";
 import { fitting, type News, they } from "./news.ts";
 
 type Answer = TraceEvent<Exchanged>;
@@ -20,7 +20,7 @@ export function electionNews(situation: Situation): News[] {
     running.some((one) => one.nodeId === nodeId);
   // Only the latest campaign of each node, unless it has left that term or follows its winner.
   const campaigns = running.flatMap(({ nodeId, after, detail }) => {
-    const turn = recent.findLast(
+    const turn = situation.events.findLast(
       (one) => one.nodeId === nodeId && (isTurn(one, "candidate") || isTurn(one, "preVote")),
     );
     const isDecided = situation.events.some((one) => isTurn(one, "won") && one.term === turn?.term);
@@ -33,7 +33,9 @@ export function electionNews(situation: Situation): News[] {
   });
   return [
     ...recent.filter(isRunning).flatMap(termNews),
-    ...campaigns.map((turn) => campaignNews(turn, situation)),
+    ...campaigns
+      .map((turn) => campaignNews(turn, situation))
+      .filter(({ atMs }) => isFresh(atMs, situation)),
     ...wins.map((win) => winNews(win, situation)),
   ];
 }
@@ -94,7 +96,7 @@ function campaignNews(turn: LiveEvent, situation: Situation): News {
 function campaignText(
   { term, configuration }: LiveEvent,
   answers: readonly Answer[],
-  { events }: Situation,
+  { events, running }: Situation,
 ): string {
   const candidates = candidatesIn(term, events);
   const granted = answers.filter(isGranted);
@@ -109,8 +111,12 @@ function campaignText(
         granted.some(({ nodeId, fact }) => nodeId === id && fact.peer === candidate),
     ),
   );
+  const hasAnswered = ({ nodeId }: LiveEvent): boolean =>
+    answers.some((one) => one.nodeId === nodeId);
+  const others = running.filter(({ nodeId }) => !candidates.includes(nodeId));
+  const isOpen = others.length === 0 ? answers.length === 0 : !others.some(hasAnswered);
   let end = `: ${candidates.length > 1 ? "a split vote, with " : ""}no majority so far.`;
-  if (answers.length === 0 || mayWin) end = "…";
+  if (isOpen || mayWin) end = "…";
   else if (refusals.length > 0) end = ".";
   const asks = `${they(candidates, "asks", "ask")} for votes in term ${term}`;
   const wordings = [

@@ -1,6 +1,6 @@
 import { hasQuorum } from "@quorate/node/playback";
 import type { LiveEvent } from "../activity.ts";
-import { reaches, type Situation, stillLeading } from "../situation.ts";
+import { confirmers, isClientRead, reaches, type Situation, stillLeading } from "../situation.ts";
 import { counted, fitting, type News } from "./news.ts";
 
 export function readNews(situation: Situation): News[] {
@@ -21,7 +21,10 @@ function readText(event: LiveEvent, situation: Situation): string | null {
       ? `A majority has confirmed ${nodeId} as the leader since the read arrived, so it has missed no write: ${nodeId} can answer the read, with no new log entry.`
       : `The leader, confirmed by a majority, has told ${nodeId} its commit index: ${nodeId} can answer the read once it has applied that much.`;
   }
-  const isForwarded = "message" in fact && fact.message.type === "ReadIndex";
+  const isForwarded =
+    "message" in fact &&
+    fact.message.type === "ReadIndex" &&
+    isClientRead(fact.message.requestId, situation);
   if (isForwarded && fact.kind === "send") {
     return `${nodeId} is asked for a read, but its own data may be stale, so it asks ${fact.peer} how far the log is committed…`;
   }
@@ -32,7 +35,7 @@ function readText(event: LiveEvent, situation: Situation): string | null {
 /** Why a read waits at this leader. Null if no round of confirmation is under way. */
 export function confirmationText(leader: LiveEvent, situation: Situation): string | null {
   const { nodeId, detail, configuration } = leader;
-  const confirmedBy = detail?.confirmedBy ?? null;
+  const confirmedBy = confirmers(detail, situation);
   if (confirmedBy === null) return null;
   const holds = `${nodeId} holds a read until a majority confirms that it still leads`;
   if (
