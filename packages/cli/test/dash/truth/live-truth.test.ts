@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Scene, SceneEntry, SceneNode, Workings } from "../../../src/dash/diagram/scene.ts";
+import { createPaint } from "../../../src/dash/text/paint.ts";
+import { sceneHeader } from "../../../src/dash/widgets/scene-header.ts";
+import { FaultyRun } from "./faulty-run.ts";
+import { falseClaimsOf, headerAgrees } from "./scene-claims.ts";
+import { claimsIn, KNOWN_CLAIMS } from "./sentence-claims.ts";
+
+const SEEDS = 5;
+const FRAMES = 400;
+const PAINT = createPaint("none");
+
+async function* frames() {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const run = new FaultyRun(seed);
+    for (let frame = 0; frame < FRAMES; frame++) {
+      yield { ...(await run.next()), run, where: `seed ${seed}, frame ${frame}` };
+    }
+  }
+}
+
+function headerOf(scene: Scene): string {
+  return sceneHeader(scene, { name: "", right: "" }, 200, PAINT);
+}
+
+test("live view: under random faults, all that a frame claims is true in the simulator", async () => {
+  const unseen = new Set(KNOWN_CLAIMS);
+  for await (const { scene, sentence, run, where } of frames()) {
+    const claims = claimsIn(sentence, run);
+    const wrong = [
+      ...falseClaimsOf(scene, run),
+      ...claims.flatMap(({ claim, isTrue }) => (isTrue ? [] : claim)),
+    ];
+    if (!headerAgrees(headerOf(scene), scene)) wrong.push(headerOf(scene));
+    if (claims.length === 0) wrong.push("no check covers the sentence");
+    if (sentence.length > 156) wrong.push("the sentence is too long");
+    assert.equal(wrong.length, 0, `${where}: ${wrong.join("; ")}: ${sentence}`);
+    for (const { claim } of claims) unseen.delete(claim);
+  }
+  // Which of the rare situations occur depends on the random numbers that the core draws.
+  assert.ok(unseen.size < KNOWN_CLAIMS.length / 4, `never claimed: ${[...unseen].join("; ")}`);
+});
+
+type Lie = (scene: Scene) => Scene;
+
+function inNodes(change: (node: SceneNode) => Partial<SceneNode>): Lie {
+  const changed = (node: SceneNode): SceneNode => ({ ...node, ...change(node) });
+  return (scene) => ({ ...scene, nodes: scene.nodes.map(changed) });
+}
+
+function inWorkings(change: (workings: Workings) => Partial<Workings>): Lie {
+  return inNodes(({ workings }) =>
+    workings === undefined ? {} : { workings: { ...workings, ...change(workings) } },
+  );
+}
+
+function restaged(from: SceneEntry["stage"], stage: SceneEntry["stage"]): Lie {
+  const changed = (entry: SceneEntry): SceneEntry =>
+    entry.stage === from ? { ...entry, stage } : entry;
+  return inWorkings(({ log }) => ({ log: log.map(changed) }));
+}
+
+/** By the subject under which the check must report them. */
+const LIES: Readonly<Record<string, Lie>> = {
+  role: inNodes(({ role }) => ({ role: role === "candidate" ? "leader" : role })),
+  vote: inNodes(({ id }) => ({ votedFor: id })),
+  tally: inWorkings(({ tally }) => ({
+    tally: tally === null ? null : { ...tally, count: tally.needed },
+  })),
+  commit: restaged("stored", "committed"),
+  outcome: restaged("duplicate", "applied"),
+  arrival: (scene) => {
+    const lost = scene.messages.find(({ verdict }) => verdict === "lost");
+    return lost === undefined
+      ? scene
+      : { ...scene, messages: [{ ...lost, verdict: "request", progress: 1 }] };
+  },
+};
+
+const FALSE_WORDINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
+  "early commit": [/(n\d) knows of .* to commit it…/u, "so $1 commits it, applies it"],
+  "early win": [/(for (n\d))…/u, "$1; $2 has a majority and is the leader."],
+  "extra copy": [/knows of 1 of the/u, "knows of 2 of the"],
+  "retry called refused": [/but it is a retry/u, "but the store refuses"],
+};
+
+test("live view: the check against the simulator catches every planted false claim", async () => {
+  const missed = new Set([...Object.keys({ ...LIES, ...FALSE_WORDINGS }), "header"]);
+  for await (const { scene, sentence, run } of frames()) {
+    for (const [subject, lie] of Object.entries(LIES).filter(([name]) => missed.has(name))) {
+      if (falseClaimsOf(lie(scene), run).some((one) => one.startsWith(`${subject} of`))) {
+        missed.delete(subject);
+      }
+    }
+    for (const [name, [pattern, lie]] of Object.entries(FALSE_WORDINGS)) {
+      const planted = sentence.replace(pattern, lie);
+      if (planted !== sentence && claimsIn(planted, run).some(({ isTrue }) => !isTrue)) {
+        missed.delete(name);
+      }
+    }
+    if (!headerAgrees(headerOf(scene).replace("HEALTHY", "NO LEADER"), scene)) {
+      missed.delete("header");
+    }
+    if (missed.size === 0) break;
+  }
+  assert.deepEqual([...missed], []);
+});
