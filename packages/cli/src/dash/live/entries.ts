@@ -1,30 +1,18 @@
-import type { DescribedEntry } from "@quorate/wire";
-import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import type { LogEnd, LoggedEntry } from "../../playback/node-detail.ts";
 import type { SceneEntry } from "../diagram/scene.ts";
-import { printable, truncate } from "../text/format.ts";
+import { sceneEntry } from "../diagram/scene-entry.ts";
 import type { Activity, LiveEvent } from "./activity.ts";
 
-const NAME_COLUMNS = 12;
-const OUTCOMES = ["applied", "duplicate", "refused"] as const;
-
-/** Measuring text is slow, and every frame needs the names in every log. */
-const NAMES = new WeakMap<DescribedEntry, string>();
-
+/** Only a command needs its description: the trace tells what any other entry is. */
 function shown(
   { index, term, kind }: LoggedEntry,
   { entryAt }: Activity,
-): Pick<SceneEntry, "name" | "kind"> {
-  if (kind !== "command") return { name: null, kind };
-  const entry = entryAt(index, term);
-  if (entry === undefined || entry.text.startsWith("put log=")) return { name: null, kind: "bare" };
-  if (isBookkeeping(entry) || entry.kind === "members" || entry.kind === "joint") {
-    return { name: null };
-  }
-  const name =
-    NAMES.get(entry) ?? truncate(printable(entry.text.replace(/^put /u, "")), NAME_COLUMNS);
-  NAMES.set(entry, name);
-  return { name };
+  commitIndex = 0,
+  lastApplied = 0,
+): SceneEntry {
+  const held = { index, term, isCommitted: index <= commitIndex, isApplied: index <= lastApplied };
+  if (kind === "command") return sceneEntry(held, entryAt);
+  return { index, term, kind, name: null, stage: held.isCommitted ? "committed" : "stored" };
 }
 
 export function sceneLog(
@@ -32,13 +20,7 @@ export function sceneLog(
   commitIndex: number,
   activity: Activity,
 ): SceneEntry[] {
-  return log.map((entry) => {
-    const { index, term } = entry;
-    const outcome = index <= lastApplied ? activity.entryAt(index, term)?.outcome : undefined;
-    const stage =
-      index > commitIndex ? "stored" : (OUTCOMES.find((one) => one === outcome) ?? "committed");
-    return { index, term, stage, ...shown(entry, activity) };
-  });
+  return log.map((entry) => shown(entry, activity, commitIndex, lastApplied));
 }
 
 /** An entry that is worth a mention. */
