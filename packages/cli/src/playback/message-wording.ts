@@ -60,7 +60,7 @@ function whyMissed({ from, to }: LinkCut, cuts: readonly LinkCut[]): string {
     : `${to}'s trace does not show it arriving in time`;
 }
 
-export function labelOf(message: Message): string {
+function labelOf(message: Message): string {
   switch (message.type) {
     case "PreVoteReply":
       return message.voteGranted ? "pre-vote" : "no pre-vote";

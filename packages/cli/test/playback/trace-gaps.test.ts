@@ -32,7 +32,7 @@ function trace(
     configuration: configurationOf({ voters: NODES }),
   } as const;
   const span = { fromTerm: 1, toTerm: 1, isSlow: false, fromMs: aheadMs, toMs: endMs + aheadMs };
-  return { nodeId, elections: [event], writes: [], spans: [span], skewMs: 0, aheadMs };
+  return { nodeId, elections: [event], writes: [], events: [], spans: [span], skewMs: 0, aheadMs };
 }
 
 /** The election lasts until 1,100 ms. No message reveals that n2's clock is ahead. */

@@ -54,6 +54,7 @@ export class FaultyRun {
       this.#revision = Math.max(revision, this.#revision);
     };
     this.real.write(this.real.settle(), encodeCommand({ kind: "openSession", ttlMs: 60_000 }));
+    this.real.settle();
   }
 
   entry({ index, term }: EntryId): TrueEntry | undefined {
@@ -99,10 +100,12 @@ export class FaultyRun {
     const { real } = this;
     const { cluster, random, running } = real;
     const [anyone, victim] = [random.pick(running), real.leader ?? random.pick(running)];
-    const fault = random.pick(["kill", "cut", "cut", "timeout", "repair", "repair"]);
+    const fault = random.pick(["kill", "cut", "cut", "timeout", "transfer", "repair", "repair"]);
     if (fault === "repair" || running.length < 3) {
       this.#cut([]);
       for (const id of cluster.ids) if (!cluster.isUp(id)) real.restart(id);
+    } else if (fault === "transfer") {
+      real.input(victim, (core) => core.transferLeadership(anyone));
     } else if (fault === "timeout") {
       real.input(anyone, (core) => core.expireTimer());
     } else {
@@ -130,13 +133,13 @@ export class FaultyRun {
     else if (request === "read") this.reads.push({ id, read: cluster.read(id) });
     else if (request === "snapshot") cluster.server(id).takeSnapshot();
     else {
-      const left = random.pick(cluster.ids);
-      const voters = cluster.ids.filter((one) => one !== left);
-      const { voters: current, learners } = this.now(id).configuration;
-      const missing = cluster.ids.filter((one) => !current.includes(one));
-      const restored =
-        learners.length === 0 ? { voters: current, learners: missing } : { voters: cluster.ids };
-      cluster.changeMembers(id, missing.length === 0 ? { voters } : restored);
+      const { voters, learners } = this.now(id).configuration;
+      const missing = cluster.ids.filter((one) => !voters.includes(one));
+      // A node is removed, returns as a learner, and is promoted.
+      const next =
+        missing.length > learners.length ? { voters, learners: missing } : { voters: cluster.ids };
+      const fewer = { voters: voters.toSpliced(random.below(voters.length), 1) };
+      cluster.changeMembers(id, missing.length === 0 ? fewer : next);
     }
     this.real.input(id, () => cluster.sendSnapshots(id));
   }

@@ -15,7 +15,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
   "^NODE asks for pre-votes for term #": (run, id, term) =>
     was(run, id, (view) => view.role === "preCandidate" && view.currentTerm + 1 === Number(term)),
   "NODES refuse[s,]": (run, id) =>
-    sent(run, id, null, (one) => "voteGranted" in one && !one.voteGranted) ||
+    run.real.sent.some(
+      ({ from, message }) => from === id && "voteGranted" in message && !message.voteGranted,
+    ) ||
     run.real.deliveries.some(
       ({ to, message, view }) =>
         to === id && message.type === "RequestVote" && view.leaderId !== null,
@@ -190,13 +192,9 @@ function isRecent({ real }: FaultyRun, atMs: number): boolean {
   return real.nowMs - atMs < 20 * FLIGHT_MS;
 }
 
-function sent(run: FaultyRun, from: NodeId, to: NodeId | null, fits: Fits): boolean {
+function sent(run: FaultyRun, from: NodeId, to: NodeId, fits: Fits): boolean {
   return run.real.sent.some(
-    (one) =>
-      isRecent(run, one.atMs) &&
-      one.from === from &&
-      one.to === (to ?? one.to) &&
-      fits(one.message),
+    (one) => isRecent(run, one.atMs) && one.from === from && one.to === to && fits(one.message),
   );
 }
 
