@@ -1,4 +1,4 @@
-import type { NodeId, Role } from "@quorate/wire";
+import type { NodeId, NodeStatus, Role } from "@quorate/wire";
 
 /** Where episodes come from: a live cluster or a recording. */
 export interface EpisodeSource {
@@ -80,6 +80,8 @@ export interface NodeSnapshot {
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly isVoter: boolean;
+  /** The terms of its latest entries. Unknown if its trace cannot be replayed. */
+  readonly logTail?: NodeStatus["logTail"];
 }
 
 export function messagesOf({ message, messages }: Step): readonly StepMessage[] {

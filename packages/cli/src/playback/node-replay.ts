@@ -5,6 +5,7 @@ import { decodeConfiguration } from "@quorate/wire";
 import { entryOf, type Row } from "@quorate/wire/trace";
 import { type Deciding, refusalClause, turnOf, type TurnInTerm } from "./decision-wording.ts";
 import type { NodeSnapshot } from "./episode.ts";
+import { ENTRIES_SHOWN } from "./node-detail.ts";
 import { checkCheckpoint, nodeIdOf, roleOf, whole } from "./trace-page.ts";
 
 /** What a node decided on one input. */
@@ -86,7 +87,7 @@ export class NodeReplay {
     this.#decisions = { turns: [], refusal: null };
     if (!agrees(replay, row, effects)) {
       this.#replay = null;
-      this.state = { ...this.#confirmed, votes: null };
+      this.state = { ...this.#confirmed, votes: null, logTail: [] };
       this.#onChecked(this.state);
       return this.#follow(effects);
     }
@@ -196,6 +197,7 @@ function snapshotOf(id: NodeId, core: RaftCore, commitIndex: number): NodeSnapsh
     lastIndex: whole(core.lastLogIndex),
     commitIndex: whole(commitIndex),
     isVoter: isVoter(core.configuration, id),
+    logTail: core.termRuns(ENTRIES_SHOWN),
   };
 }
 

@@ -10,6 +10,7 @@ const FOLLOWER: NodeSnapshot = {
   lastIndex: 1047,
   commitIndex: 1047,
   isVoter: true,
+  logTail: [{ term: 7, count: 60 }],
 };
 
 /** A step's node, its sentence, its message, and the changes to its node's state. */

@@ -151,7 +151,11 @@ test("where the core disagrees with a trace, the steps are the recorded ones, wi
     steps.flatMap(({ message }) => (message === null ? [] : JSON.stringify(message))).sort();
   assert.equal(disputed.title, agreed.title);
   assert.deepEqual(messagesOf(disputed), messagesOf(agreed));
-  assert.deepEqual(disputed.steps.at(-1)?.states, agreed.steps.at(-1)?.states);
+  const withoutTerms = Array.from(
+    agreed.steps.at(-1)?.states ?? [],
+    ([id, state]) => [id, { ...state, logTail: [] }] as const,
+  );
+  assert.deepEqual(disputed.steps.at(-1)?.states, new Map(withoutTerms));
   assert.match(transcript(agreed), /refuses .* because/u);
   assert.match(transcript(disputed), /is now a candidate in term 2[^]*is now a leader[^]*commits/u);
   assert.doesNotMatch(transcript(disputed), /refuses .* because|timer|no longer waiting/u);

@@ -291,7 +291,7 @@ function describeLag(leader: NodeStatus | null, id: NodeId): string {
  * reports.
  */
 export function reportedTermAt(
-  { lastLogIndex, logTail }: NodeStatus,
+  { lastLogIndex, logTail }: Pick<NodeStatus, "lastLogIndex" | "logTail">,
   index: LogIndex,
 ): Term | null {
   if (index > lastLogIndex) return null;

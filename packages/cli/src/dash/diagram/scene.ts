@@ -1,4 +1,4 @@
-import type { NodeId } from "@quorate/wire";
+import type { NodeId, NodeStatus } from "@quorate/wire";
 import type { StepMessage } from "../../playback/episode.ts";
 
 /** Everything that the diagram draws. It may come from live statuses or from traces. */
@@ -50,6 +50,8 @@ export interface SceneNode {
   readonly isLogFirst?: boolean;
   /** Whether it is selected, or the subject of the current step. */
   readonly isFocus: boolean;
+  /** In a replay, which has no `workings`: the terms of its latest entries. */
+  readonly logTail?: NodeStatus["logTail"] | undefined;
   readonly workings?: Workings;
 }
 

@@ -4,7 +4,7 @@ import type { Paint, Tone } from "../text/paint.ts";
 const SIGNS = [
   ["conflict", "!", "bad", "conflicts with the leader", "conflict"],
   ["commit", "┃", "leader", "committed up to here", "committed"],
-  ["next", "▷", "accent", "nextIndex: the leader sends this next", "sent next"],
+  ["next", "▷", "accent", "nextIndex: the leader sends this next", "nextIndex"],
   ["duplicate", "skipped:", "plain", "a retry, not applied again", "a retry"],
   ["refused", "refused:", "plain", "it changed nothing", "no effect"],
   ["uncommitted", "( )", "plain", "not yet committed", "uncommitted"],

@@ -59,9 +59,12 @@ export function sceneLogs(scene: Scene): GridLog[] {
   });
 }
 
-function entryIn({ workings }: SceneNode, index: number): SceneEntry | null {
-  const log = workings?.log ?? [];
-  return log[index - (log[0]?.index ?? 0)] ?? null;
+function entryIn(node: SceneNode, index: number): SceneEntry | null {
+  const { workings, logTail = [], lastIndex, commitIndex } = node;
+  if (workings !== undefined) return workings.log[index - (workings.log[0]?.index ?? 0)] ?? null;
+  const term = reportedTermAt({ lastLogIndex: lastIndex ?? 0, logTail }, index);
+  const stage = index <= (commitIndex ?? 0) ? "committed" : "stored";
+  return term === null ? null : { index, term, name: null, kind: "bare", stage };
 }
 
 export function statusLogs(rows: readonly NodeRow[], scale: LogScale): GridLog[] {

@@ -5,12 +5,16 @@ import { hasEnded, messageProgress, type Playback } from "../controls/playback.t
 import { aboveSentence, stepList } from "../slow-motion/step-panels.ts";
 import type { Paint } from "../text/paint.ts";
 import { panel } from "../widgets/layout.ts";
+import { sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 import { sequenceLines } from "../slow-motion/sequence-lines.ts";
 import { wrapWords } from "../text/sentences.ts";
 
 /** The list of steps is shown beside the diagram if it gets at least `min` columns. */
 const LIST_COLUMNS = { min: 40, max: 84, share: 0.38 } as const;
+
+/** The logs are left out if the diagram would get fewer rows than this. */
+const DIAGRAM_MIN_ROWS = 17;
 
 /** One frame of slow motion: the diagram, the steps and the current sentence. */
 export function slowMotionPage(
@@ -30,15 +34,23 @@ function stage(playback: Playback, size: ScreenSize, paint: Paint): readonly str
   const list = (inner: ScreenSize) => stepList(playback, inner, paint);
   const scene = episodeScene(episode, step, messageProgress(playback));
   const beside = Math.min(LIST_COLUMNS.max, Math.floor(size.columns * LIST_COLUMNS.share));
+  const logRows = sceneLogsHeight(scene, 1) - 1;
+  const hasLogs = rows - logRows >= DIAGRAM_MIN_ROWS;
+  const top = hasLogs ? rows - logRows : rows;
   for (const listColumns of beside >= LIST_COLUMNS.min ? [beside, 0] : [0]) {
     const columns = size.columns - listColumns;
-    const diagram = diagramLines(scene, { columns: columns - 2, rows: rows - 2 }, paint);
+    const diagram = diagramLines(scene, { columns: columns - 2, rows: top - 2 }, paint);
     if (diagram === null) continue;
     const right =
       listColumns === 0
         ? []
         : panel({ title: "Steps" }, { columns: listColumns, rows }, paint, list);
-    const left = panel(heading, { columns, rows }, paint, () => diagram);
+    const left = [
+      ...panel(heading, { columns, rows: top }, paint, () => diagram),
+      ...(hasLogs
+        ? sceneLogsPanel(scene, { columns, rows: logRows, pitch: 1, hasLanes: false }, paint)
+        : []),
+    ];
     return left.map((line, row) => line + (right[row] ?? ""));
   }
   return panel(heading, size, paint, list);

@@ -73,6 +73,7 @@ function tracedNode(state: NodeSnapshot, leaderTerm: number): Shown {
     votes,
     lastIndex,
     commitIndex,
+    logTail: state.logTail,
     note: null,
   };
 }

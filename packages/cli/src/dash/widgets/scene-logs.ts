@@ -90,6 +90,7 @@ function drawNames(canvas: Canvas, { nodes }: Scene, { pitch, hasLanes }: LogsLa
   for (const [row, node] of nodes.entries()) {
     const y = lineOfLog(row, pitch);
     canvas.write({ x: 2, y }, nameOf(node, nameWidth), node.role === "leader" ? "leader" : "bold");
+    if (node.lastIndex === null) canvas.write({ x: left + 3, y }, "log unknown", "dim");
     if (!hasLanes) continue;
     if (node.isFocus) canvas.write({ x: 0, y }, "▸", "accent");
     writeSpans(canvas, { x: roleX, y }, roleOf(node, ROLE_WIDTH, false), ROLE_WIDTH);
