@@ -67,12 +67,25 @@ export function tellingColumns(logs: readonly GridLog[], width: number): Column[
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
-    const fitting = (["commands", "terms"] as const)
+    // A write without its command looks like bookkeeping, so it is rather left out.
+    const details: Detail[] = logs.some((log) => isEssential(log, index))
+      ? ["commands", "terms"]
+      : ["commands"];
+    const fitting = details
       .map((detail) => build(index, { detail, isPadded: false }))
       .find((column) => foldedWidth([...chosen, column]) <= width);
     if (fitting !== undefined) chosen.push(fitting);
   }
+  for (const [at, { to }] of chosen.entries()) {
+    const named = build(to, { detail: "all", isPadded: false });
+    if (foldedWidth(chosen.with(at, named)) <= width) chosen[at] = named;
+  }
   return withFolds(logs, chosen);
+}
+
+function isEssential(log: GridLog, index: number): boolean {
+  const entry = log.entryAt(index);
+  return index === log.lastIndex || (entry !== null && isConflict(log, entry));
 }
 
 /** The indexes that could be shown, the most important first. */
@@ -93,8 +106,10 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
     );
   const named = where((_, entry) => isNamed(entry));
   const conflicts = where(isConflict);
-  const probed = held.filter((index) => logs.some(({ nextIndex }) => nextIndex === index + 1));
-  const order = [ends, conflicts.slice(-1), named.slice(0, 2), probed, conflicts, named, held];
+  const marked = held.filter((index) =>
+    logs.some((log) => log.nextIndex === index + 1 || log.commitIndex === index),
+  );
+  const order = [ends, conflicts.slice(-1), named.slice(0, 2), marked, conflicts, named, held];
   return [...new Set(order.flat())].filter((index) => index > 0);
 }
 

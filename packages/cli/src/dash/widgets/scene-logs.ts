@@ -1,7 +1,7 @@
 import { Canvas, cellsOf } from "../diagram/canvas.ts";
 import { assignLanes, drawLane } from "../diagram/lanes.ts";
 import { nameOf, remarksOn, roleOf, termInk, timerBar } from "../diagram/node-box.ts";
-import { networkFault } from "../diagram/scene-facts.ts";
+import { leadersIn, networkFault } from "../diagram/scene-facts.ts";
 import type { Scene } from "../diagram/scene.ts";
 import { type Span, widthOfSpans, writeSpans } from "../diagram/spans.ts";
 import { countingVariants } from "../diagram/tally.ts";
@@ -91,6 +91,7 @@ function drawNames(canvas: Canvas, { nodes }: Scene, { pitch, hasLanes }: LogsLa
     const y = lineOfLog(row, pitch);
     canvas.write({ x: 2, y }, nameOf(node, nameWidth), node.role === "leader" ? "leader" : "bold");
     if (node.lastIndex === null) canvas.write({ x: left + 3, y }, "log unknown", "dim");
+    if (node.lastIndex === 0) canvas.write({ x: left + 3, y }, "empty", "dim");
     if (!hasLanes) continue;
     if (node.isFocus) canvas.write({ x: 0, y }, "▸", "accent");
     writeSpans(canvas, { x: roleX, y }, roleOf(node, ROLE_WIDTH, false), ROLE_WIDTH);
@@ -101,7 +102,7 @@ function drawNames(canvas: Canvas, { nodes }: Scene, { pitch, hasLanes }: LogsLa
   return left;
 }
 
-/** A lane without a message shows its node's timer and vote instead. */
+/** A lane without a message shows its node's timer instead, and its vote during an election. */
 function drawLanes(canvas: Canvas, scene: Scene, x: number, pitch: Pitch): void {
   const width = Math.min(LANE.maxWidth, canvas.width - x - 1);
   const lanes = assignLanes(scene.messages, Math.min(2, pitch));
@@ -112,7 +113,9 @@ function drawLanes(canvas: Canvas, scene: Scene, x: number, pitch: Pitch): void 
     for (const [line, lane] of own.entries()) drawLane(canvas, { x, y: y + line }, width, lane);
     if (own.length > 0) continue;
     const timer = pitch === 1 ? timerBar(node, Math.max(TIMER_WIDTH, width - 12)) : [];
-    const variants = [...remarksOn(node).map((remark) => timer.concat(remark)), timer];
-    writeSpans(canvas, { x, y }, fitting(variants, width), width);
+    const isDecided = leadersIn(scene).some(({ term }) => term === node.term);
+    const remarks = remarksOn(isDecided ? { ...node, votedFor: null } : node);
+    const variants = [...remarks.map((remark) => timer.concat(remark)), timer];
+    writeSpans(canvas, { x: x + 1, y }, fitting(variants, width - 1), width - 1);
   }
 }
