@@ -22,6 +22,8 @@ export interface Delivery extends Posted {
 export interface TracedClusterOptions {
   readonly seed: number;
   readonly size: number;
+  /** The other nodes wait to be added. Default: `size`. */
+  readonly voters?: number;
   /** Each node's clock is wrong by up to this much. */
   readonly skewMs?: number;
   readonly delayMinMs?: number;
@@ -71,6 +73,7 @@ export class TracedCluster {
     this.cluster = new Cluster({
       logs: Object.fromEntries(ids.map((id) => [id, []])),
       below: (exclusiveMax) => this.random.below(exclusiveMax),
+      voters: ids.slice(0, options.voters),
       isChecked: false,
       config:
         options.slowMs === undefined

@@ -120,11 +120,13 @@ export class TracedCore extends RaftCore {
   }
 
   override mintOrigin(origin: Origin): ChangeResult {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("mintOrigin", JSON.stringify(origin), END);
     return this.#result(super.mintOrigin(origin));
   }
 
   override transferLeadership(target: NodeId | null): TransferResult {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("transferLeadership", target, END);
     return this.#result(super.transferLeadership(target));
   }
@@ -136,6 +138,7 @@ export class TracedCore extends RaftCore {
   }
 
   override snapshotChunkStored(chunk: SnapshotChunk, nextOffset: number): void {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("snapshotChunkStored", chunk.from, nextOffset);
     writeMessage(this.#sink.cells, chunk.message);
     super.snapshotChunkStored(chunk, nextOffset);

@@ -31,12 +31,13 @@ export class FaultyRun {
   #serial = 0;
   #lastWrite: Uint8Array | null = null;
 
-  /** Every third seed has pre-votes. */
+  /** Every third seed has pre-votes, and every second begins with a node that is no member. */
   constructor(seed: number) {
     const plainElections = seed % 3 !== 0;
     this.real = new TracedCluster({
       seed,
       size: 5,
+      voters: 4 + (seed % 2),
       delayMinMs: FLIGHT_MS,
       lossRate: 0.02,
       plainElections,
@@ -133,13 +134,15 @@ export class FaultyRun {
     else if (request === "read") this.reads.push({ id, read: cluster.read(id) });
     else if (request === "snapshot") cluster.server(id).takeSnapshot();
     else {
-      const { voters, learners } = this.now(id).configuration;
-      const missing = cluster.ids.filter((one) => !voters.includes(one));
-      // A node is removed, returns as a learner, and is promoted.
-      const next =
-        missing.length > learners.length ? { voters, learners: missing } : { voters: cluster.ids };
-      const fewer = { voters: voters.toSpliced(random.below(voters.length), 1) };
-      cluster.changeMembers(id, missing.length === 0 ? fewer : next);
+      const { voters, learners, retired } = this.now(id).configuration;
+      const missing = cluster.ids.filter((one) => !voters.includes(one) && !retired.includes(one));
+      // A new node is first a learner. Once all have joined, one is removed.
+      if (missing.length > learners.length) {
+        cluster.changeMembers(id, { voters, learners: missing });
+      } else if (missing.length > 0) cluster.changeMembers(id, { voters: [...voters, ...missing] });
+      else if (retired.length === 0) {
+        cluster.changeMembers(id, { voters: voters.toSpliced(random.below(voters.length), 1) });
+      }
     }
     this.real.input(id, () => cluster.sendSnapshots(id));
   }
