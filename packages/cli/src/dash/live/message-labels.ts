@@ -44,11 +44,9 @@ export function labelsOf(event: TraceEvent<Exchanged>, situation: Situation): La
   }
 }
 
-function chunkLabels({ lastIncludedIndex, offset, done, totalBytes }: InstallSnapshot): Labels {
-  const part =
-    offset === 0 && done
-      ? `1-${lastIncludedIndex}`
-      : `from ${Math.floor((100 * offset) / totalBytes)}%`;
+function chunkLabels({ lastIncludedIndex, offset, done }: InstallSnapshot): Labels {
+  const chunk = done ? "last chunk" : "chunk";
+  const part = offset === 0 && done ? `1-${lastIncludedIndex}` : chunk;
   return notable(`InstallSnapshot ${part}`, "snapshot");
 }
 
@@ -65,7 +63,7 @@ function appendLabels(message: Append, event: TraceEvent, situation: Situation):
     carried,
     situation,
   );
-  if (name !== null) return notable(`AppendEntries ${name}`, name);
+  if (name !== null) return notable(`AppendEntries ${name.replace(/^entry /u, "")}`, name);
   return {
     label: `AppendEntries ${lastIndex}`,
     shortLabel: `entry ${lastIndex}`,

@@ -71,6 +71,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     committed(run, id, name).some(
       (one) => one.index === Number(index) && outcomeOf(one, run) === "refused",
     ),
+  "COMMITTED|Raft forbids": () => false,
   "NODE has inherited ENTRY from term #": (run, id, name, term) =>
     inherited(run, id, name, term) !== undefined,
   "A majority has ENTRY of term #, but NODE may not commit": (run, name, term, id) =>
@@ -82,7 +83,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
     committed(run, id, name).some(
       (one) => one.term === Number(term) && one.term < run.now(id).currentTerm,
     ),
-  "NODE commits entry # .* lacks ENTRY of term #.* and NODE will": (
+  "NODE commits entry # .* lacks ENTRY of term #.* so NODES will": (
     run,
     id,
     index,
@@ -99,11 +100,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
   "NODES rejects? NODE's AppendEntries": (run, id, to) =>
     sent(run, id, to, (one) => one.type === "AppendEntriesReply" && !one.success),
-  "NODE steps nextIndex back to # for NODE": (run, id, next, peer) =>
+  "NODE steps nextIndex back to # for NODES": (run, id, next, peer) =>
     was(run, id, ({ peers }) =>
       peers.some((one) => one.id === peer && one.nextIndex === Number(next)),
     ),
-  "NODE drops entr(?:y|ies) #": (run, id, index) =>
+  "NODES drops? entr(?:y|ies) #": (run, id, index) =>
     [...run.entries.values()].some(
       (one) =>
         one.index === Number(index) &&
@@ -111,7 +112,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
         one.hasChanged === undefined &&
         !holds(run, id, one),
     ),
-  "NODES drop entries": (run, id) =>
+  "NODES drops? entries": (run, id) =>
     [...run.entries.values()].some(
       (one) => one.heldBy.has(id) && one.hasChanged === undefined && !holds(run, id, one),
     ),

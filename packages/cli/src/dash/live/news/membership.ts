@@ -27,7 +27,7 @@ export function membershipNews(situation: Situation): News[] {
       return [];
     }
     const text = entry.kind === "members" ? learnerText(event) : changeText(leader);
-    return text === null ? [] : [{ text, atMs, weight: 0.5 }];
+    return text === null ? [] : [{ text, atMs, weight: 0.85 }];
   });
 }
 

@@ -20,22 +20,14 @@ export function repairNews(situation: Situation): News[] {
   const appends = exchanges.filter(
     ({ fact }) => fact.kind === "receive" && fact.message.type === "AppendEntries",
   );
+  const sent = rejections.filter(({ fact }) => fact.kind === "send");
+  const overwrites = appends.filter((one) => droppedBy(one).length > 0);
+  const lastOverwrites = lastWave(overwrites, situation);
   return [
-    ...rejectionNews(
-      lastWave(
-        rejections.filter(({ fact }) => fact.kind === "send"),
-        situation,
-      ),
-    ),
+    ...rejectionNews(lastWave(sent, situation), lastOverwrites, situation),
     ...stepBackNews(lastWave(rejections.filter(stepsBack), situation)),
     ...catchUpNews(lastWave(appends.filter(catchesUp), situation), situation),
-    ...overwriteNews(
-      lastWave(
-        appends.filter((one) => droppedBy(one).length > 0),
-        situation,
-      ),
-      situation,
-    ),
+    ...overwriteNews(lastOverwrites, situation),
   ];
 }
 
@@ -44,7 +36,11 @@ function isMismatch(event: Exchange): event is Rejection {
   return message.type === "AppendEntriesReply" && !message.success && message.conflictIndex > 0;
 }
 
-function rejectionNews(wave: readonly Rejection[]): News[] {
+function rejectionNews(
+  wave: readonly Rejection[],
+  overwrites: readonly Exchange[],
+  { flightMs }: Situation,
+): News[] {
   const last = wave.at(-1);
   if (last === undefined) return [];
   const ids = idsOf(wave);
@@ -59,7 +55,9 @@ function rejectionNews(wave: readonly Rejection[]): News[] {
     ids.length === 1
       ? `${rejects}, which continues from ${peer}'s entry ${prevLogIndex}: ${found}. A log grows only from an entry that matches.`
       : `${rejects}: the entry from which it continues is missing from their logs, or is of another term there.`;
-  return [{ text, atMs: last.atMs, weight: 0.2 }];
+  const others = idsOf(overwrites.filter(({ atMs }) => Math.abs(atMs - last.atMs) < flightMs / 2));
+  const both = `${rejects}, lacking the entry from which it continues. ${they(others, "drops", "drop")} entries that conflict with the new ones.`;
+  return [{ text: others.length === 0 ? text : fitting(both, text), atMs: last.atMs, weight: 0.2 }];
 }
 
 function nextIndexIn(detail: NodeDetail | undefined, peer: string): number {
@@ -78,7 +76,8 @@ function stepBackNews(wave: readonly Rejection[]): News[] {
     wave.map(({ fact: { peer }, detail }) => [peer, nextIndexIn(detail, peer)]),
   );
   const peers = [...steps.keys()].toSorted();
-  const moves = listed(peers.map((peer) => `to ${steps.get(peer)} for ${peer}`));
+  const byIndex = Map.groupBy(peers, (peer) => steps.get(peer));
+  const moves = Array.from(byIndex, ([index, ids]) => `to ${index} for ${listed(ids)}`).join(", ");
   const start = `After the rejection${peers.length > 1 ? "s" : ""}, ${last.nodeId} steps nextIndex back`;
   const why = "to find the last entry on which the logs agree";
   const text = fitting(
@@ -101,9 +100,21 @@ function overwriteNews(wave: readonly Exchange[], situation: Situation): News[] 
   const rangeOf = (event: Exchange): string =>
     entriesText(droppedBy(event)[0]?.index ?? 0, event.before.lastIndex);
   const names = namesIn(wave.flatMap(droppedBy), situation);
-  const drops = listed(wave.map((event) => `${event.nodeId} drops ${rangeOf(event)}`).toSorted());
+  const drops = Array.from(
+    Map.groupBy(wave, rangeOf),
+    ([range, its]) => `${they(idsOf(its), "drops", "drop")} ${range}`,
+  )
+    .toSorted()
+    .join(", ");
+  // Only in a story whose nodes lack one of Raft's rules.
+  const wasCommitted = wave
+    .flatMap(droppedBy)
+    .some((entry) =>
+      situation.events.some((one) => one.after.commitIndex >= entry.index && holds(one, entry)),
+    );
+  const fate = wasCommitted ? "already COMMITTED, but" : "never committed, and";
   const all = `${they(idsOf(wave), "drops", "drop")} entries`;
-  const why = `: never committed, and in conflict with the log of the leader ${last.fact.peer}`;
+  const why = `: ${fate} in conflict with the log of the leader ${last.fact.peer}`;
   const whole = `${why}, whose entries always win.`;
   const text = fitting(drops + names + whole, all + names + whole, `${all}${why}.`);
   return [{ text, atMs: last.atMs, weight: names === "" ? 0.1 : 0.9 }];

@@ -49,17 +49,18 @@ function pendingNews(leader: LiveEvent, own: readonly LiveEvent[], situation: Si
   const { recent, flightMs, nowMs } = situation;
   const steps = [
     ...own.filter((event) => appendedBy(event).some((one) => one.index === index)),
-    ...recent.filter(
-      (one) =>
-        one.fact.kind === "persisted" &&
-        holds(one, entry) &&
-        (one.detailBefore?.durableIndex ?? index) < index,
-    ),
+    ...recent.filter((event) => event.term === leader.after.term && acknowledges(event, index)),
   ];
   // The election's result comes first.
   const wins = own.filter((event) => isTurn(event, "won")).map(({ atMs }) => atMs + flightMs);
   const times = [...steps.map(({ atMs }) => atMs), ...wins].filter((atMs) => atMs <= nowMs);
-  return times.length === 0 ? [] : [{ text, atMs: Math.max(...times) }];
+  const weight = entry.term < leader.after.term ? 0.05 : 0;
+  return times.length === 0 ? [] : [{ text, atMs: Math.max(...times), weight }];
+}
+
+function acknowledges({ fact }: LiveEvent, index: number): boolean {
+  if (fact.kind !== "send" || fact.message.type !== "AppendEntriesReply") return false;
+  return fact.message.matchIndex >= Math.max(index, fact.message.prevLogIndex + 1);
 }
 
 /** Why a leader has not committed its latest write yet. Null if it has. */
@@ -89,15 +90,18 @@ export function pendingText(leader: LiveEvent, situation: Situation): string | n
 }
 
 function commitNews(commit: LiveEvent, situation: Situation): News[] {
-  const { nodeId, after, atMs, detail } = commit;
-  const entry = subjectOf(named(committedBy(commit), situation), commit);
+  const { nodeId, after, atMs } = commit;
+  const entries = named(committedBy(commit), situation);
+  const entry = subjectOf(entries, commit);
   if (entry === undefined) return [];
   const { name, index, term } = entry;
   const outcome = situation.entryAt(index, term)?.outcome;
+  const original = entries.find((one) => one.name === name && one.term < term);
   let text: string;
   if (term < after.term) {
-    const first = detail?.log.find((one) => one.term === after.term)?.index;
-    text = `A majority has entry ${first} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;
+    text = inheritedText(commit, entry);
+  } else if (outcome === "duplicate" && original !== undefined) {
+    text = `${nodeId} commits ${name} as entry ${index}, but it is a retry, and is skipped. Entry ${original.index}, the ${name} inherited from term ${original.term}, is committed with it.`;
   } else if (outcome === "duplicate") {
     text = `${nodeId} commits ${name} as entry ${index}, but it is a retry of a write that an earlier entry has settled: it is skipped, and gets the first answer.`;
   } else if (outcome === "refused") {
@@ -106,6 +110,14 @@ function commitNews(commit: LiveEvent, situation: Situation): News[] {
     text = committedText(nodeId, entry, outcome === "applied", situation);
   }
   return [{ text, atMs, weight: entry.isWrite ? 0.8 : -0.5 }];
+}
+
+function inheritedText({ nodeId, after, detail }: LiveEvent, { name, term }: Named): string {
+  const first = detail?.log.find((one) => one.term === after.term)?.index ?? Infinity;
+  // A story may run nodes that lack the rule, to show why it is needed.
+  return first > after.commitIndex
+    ? `${nodeId} commits ${name} of term ${term} by counting its copies, with no entry of its own term on a majority. Raft forbids this.`
+    : `A majority has entry ${first} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;
 }
 
 function committedText(
@@ -147,7 +159,8 @@ function lossNews(commit: LiveEvent, situation: Situation): News[] {
         (entry.isWrite || entry.kind !== "command"),
     );
     if (lost === undefined) return [];
-    const text = `${nodeId} commits entry ${first.index} of term ${after.term}, and its log lacks ${lost.name} of term ${lost.term}. That entry can never be committed now, and ${state.nodeId} will have to drop it.`;
+    const holders = idsOf([...situation.states.values()].filter((one) => holds(one, lost)));
+    const text = `${nodeId} commits entry ${first.index} of term ${after.term}, and its log lacks ${lost.name} of term ${lost.term}. That entry can never be committed now, so ${listed(holders)} will drop it.`;
     return [{ text, atMs }];
   });
 }
