@@ -24,7 +24,8 @@ export class DetailedEvents {
     const last = this.events.at(-1);
     const isStart = fact.kind === "start";
     if (isStart) this.#lastMessages.clear();
-    const detail = core === null ? undefined : detailOf(core, last?.detail, this.#clientReads);
+    const detail =
+      core === null ? undefined : detailOf(event.nodeId, core, last?.detail, this.#clientReads);
     this.events.push({
       ...event,
       // The time of a tick is an estimate, which the next reading of the clock may fall short of.

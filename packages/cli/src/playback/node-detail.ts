@@ -6,6 +6,8 @@ import { decodeConfiguration } from "@quorate/wire";
 export const ENTRIES_SHOWN = 60;
 
 export interface LoggedEntry extends EntryId {
+  /** The node in whose log it is. */
+  readonly nodeId: NodeId;
   /** `joint` is C_old,new, `new` is the C_new after it, and `members` is any other configuration. */
   readonly kind: "command" | "noop" | "members" | "joint" | "new";
 }
@@ -21,6 +23,8 @@ export interface LogEnd {
 /** The rest of a node's state, which only the live view needs. */
 export interface NodeDetail extends LogEnd {
   readonly leaderId: NodeId | null;
+  /** A leader's may be ahead of that of its event, which advances as entries are applied. */
+  readonly commitIndex: number;
   readonly durableIndex: number;
   readonly configuration: Configuration;
   readonly configurationIndex: number;
@@ -37,6 +41,7 @@ export interface ReadRound {
 }
 
 export function detailOf(
+  nodeId: NodeId,
   core: RaftCore,
   before: NodeDetail | undefined,
   clientReads: ReadonlySet<number>,
@@ -45,10 +50,11 @@ export function detailOf(
   const { leaderId, durableIndex, lastApplied, configuration, configurationIndex, peers } = view;
   const index = view.snapshotIndex;
   return {
-    log: logOf(core, view.firstLogIndex, before?.log ?? []),
+    log: logOf(nodeId, core, view.firstLogIndex, before?.log ?? []),
     snapshot: index === 0 ? null : { index, term: core.termAt(index) ?? 0 },
     lastApplied,
     leaderId,
+    commitIndex: view.commitIndex,
     durableIndex,
     configuration,
     configurationIndex,
@@ -73,7 +79,12 @@ function roundOf(core: RaftCore, clientReads: ReadonlySet<number>): ReadRound | 
   return { requestIds, confirmedBy: confirmed.map(({ plain }) => plain.id) };
 }
 
-function logOf(core: RaftCore, firstLogIndex: number, known: LogEnd["log"]): LogEnd["log"] {
+function logOf(
+  nodeId: NodeId,
+  core: RaftCore,
+  firstLogIndex: number,
+  known: LogEnd["log"],
+): LogEnd["log"] {
   const first = Math.max(firstLogIndex, core.lastLogIndex - ENTRIES_SHOWN + 1);
   const offset = known[0]?.index ?? 0;
   const log: LoggedEntry[] = [];
@@ -81,7 +92,7 @@ function logOf(core: RaftCore, firstLogIndex: number, known: LogEnd["log"]): Log
     const [entry, same] = [core.entryAt(index), known[index - offset]];
     if (entry === null) break;
     const { term } = entry;
-    log.push(same?.term === term ? same : { index, term, kind: kindOf(entry, log, core) });
+    log.push(same?.term === term ? same : { nodeId, index, term, kind: kindOf(entry, log, core) });
   }
   return log.length === known.length && log.at(-1) === known.at(-1) ? known : log;
 }

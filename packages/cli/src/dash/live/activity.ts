@@ -10,7 +10,11 @@ export interface LiveEvent extends TraceEvent {
 export interface Activity {
   /** Oldest first, on one clock. */
   readonly events: readonly LiveEvent[];
-  readonly entryAt: (index: number, term: number) => DescribedEntry | undefined;
+  /**
+   * An index and a term identify an entry in every log, except across a recovery or where nodes
+   * lack a rule of Raft. So the description from `nodeId` itself comes first.
+   */
+  readonly entryAt: (index: number, term: number, nodeId: NodeId) => DescribedEntry | undefined;
   /** Up to when each node's events are complete. Default: all are. */
   readonly readUntilMs?: ReadonlyMap<NodeId, number>;
   /** Why a running node's messages are missing, as a sentence. */

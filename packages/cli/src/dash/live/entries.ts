@@ -5,13 +5,13 @@ import type { Activity, LiveEvent } from "./activity.ts";
 
 /** Only a command needs its description: the trace tells what any other entry is. */
 function shown(
-  { index, term, kind }: LoggedEntry,
+  { nodeId, index, term, kind }: LoggedEntry,
   { entryAt }: Activity,
   commitIndex = 0,
   lastApplied = 0,
 ): SceneEntry {
   const held = { index, term, isCommitted: index <= commitIndex, isApplied: index <= lastApplied };
-  if (kind === "command") return sceneEntry(held, entryAt);
+  if (kind === "command") return sceneEntry(held, (...id) => entryAt(...id, nodeId));
   return { index, term, kind, name: null, stage: held.isCommitted ? "committed" : "stored" };
 }
 
@@ -38,7 +38,7 @@ export function named(entries: readonly LoggedEntry[], activity: Activity): Name
     if (name !== null) return [{ ...entry, name, isWrite: true }];
     if (kind === "joint") return [{ ...entry, name: "C_old,new", isWrite: false }];
     if (kind === "new") return [{ ...entry, name: "C_new", isWrite: false }];
-    const isOfFigure = kind === "bare" && activity.entryAt(index, term) !== undefined;
+    const isOfFigure = kind === "bare" && activity.entryAt(index, term, entry.nodeId) !== undefined;
     return isOfFigure ? [{ ...entry, name: `entry ${index}`, isWrite: false }] : [];
   });
 }

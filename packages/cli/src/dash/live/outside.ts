@@ -57,7 +57,7 @@ function reportedLog(status: NodeStatus): LogEnd {
   const log: LoggedEntry[] = [];
   for (let index = Math.max(1, lastLogIndex - ENTRIES_SHOWN + 1); index <= lastLogIndex; index++) {
     const term = reportedTermAt(status, index);
-    if (term !== null) log.push({ index, term, kind: "command" });
+    if (term !== null) log.push({ nodeId: status.nodeId, index, term, kind: "command" });
   }
   const term = reportedTermAt(status, snapshotIndex);
   return { log, lastApplied, snapshot: term === null ? null : { index: snapshotIndex, term } };

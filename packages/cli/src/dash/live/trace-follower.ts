@@ -22,8 +22,8 @@ export class TraceFollower {
   readonly #traces: ClusterTraces;
   readonly #cursors = new Map<NodeId, Pick<TracePage, "bootId" | "position">>();
   readonly #reading = new Map<NodeId, Promise<void>>();
-  /** Traces hold no keys or values. An index and a term identify an entry in every log. */
-  readonly #described = new Map<string, DescribedEntry>();
+  /** Traces hold no keys or values. By index and term, and then by node. */
+  readonly #described = new Map<string, Map<NodeId, DescribedEntry>>();
   /** The state of each node's log when it was last described. */
   readonly #describedAt = new Map<NodeId, string>();
 
@@ -42,7 +42,13 @@ export class TraceFollower {
     return new Map(this.records.map(({ nodeId, events }) => [nodeId, events]));
   }
 
-  readonly entryAt: Activity["entryAt"] = (index, term) => this.#described.get(`${index}@${term}`);
+  readonly entryAt: Activity["entryAt"] = (index, term, nodeId) => {
+    const byNode = this.#described.get(`${index}@${term}`);
+    const all = [...(byNode?.values() ?? [])];
+    const own = byNode?.get(nodeId) ?? all.at(-1);
+    // An entry has the same outcome everywhere, but not every node has reported it.
+    return all.find(({ text, outcome }) => text === own?.text && outcome !== undefined) ?? own;
+  };
 
   /** Reads to the end of a node's trace, after any earlier call for it. Rejects if it cannot. */
   read(id: NodeId, inspector: Inspector): Promise<void> {
@@ -83,9 +89,13 @@ export class TraceFollower {
     if (this.#describedAt.get(id) === state) return;
     const described = this.#described;
     for (const entry of await inspector.log(ENTRIES_SHOWN)) {
-      // An entry has the same outcome everywhere, but this node may not have applied it yet.
       const key = `${entry.index}@${entry.term}`;
-      if (described.get(key)?.outcome === undefined) described.set(key, entry);
+      const byNode = described.get(key) ?? new Map<NodeId, DescribedEntry>();
+      const known = byNode.get(id);
+      described.set(
+        key,
+        byNode.set(id, known?.text === entry.text && known.outcome !== undefined ? known : entry),
+      );
     }
     this.#describedAt.set(id, state);
     for (const key of [...described.keys()].slice(0, -DESCRIBED_MAX)) described.delete(key);

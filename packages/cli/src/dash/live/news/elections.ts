@@ -1,4 +1,4 @@
-import { hasQuorum } from "@quorate/node/playback";
+import { hasQuorum, isVoter } from "@quorate/node/playback";
 import {
   type Exchanged,
   isExchange,
@@ -64,12 +64,19 @@ function termNews({ nodeId, fact, before, after, atMs }: LiveEvent): News[] {
 
 function winNews(win: LiveEvent, { events, leaders }: Situation): News {
   const { nodeId, term, atMs, configuration } = win;
-  // What happens after the win changes nothing.
-  const known = events.filter((event) => event.atMs <= atMs);
+  // What happens after the win changes nothing. After a recovery, former voters have had this term too.
+  const known = events.filter(
+    (one) => one.atMs <= atMs && (one.nodeId === nodeId || isVoter(configuration, one.nodeId)),
+  );
   const votes = voteClauses(answersIn(term, known));
   const majority =
     configuration.votersOutgoing.length > 0 ? "majorities of both C_old and C_new" : "a majority";
   const result = `${nodeId} has ${majority} and is the leader`;
+  const rival = leaders.find((one) => one.nodeId !== nodeId && one.after.term === term);
+  if (rival !== undefined) {
+    const text = `${result} of term ${term}. But so is ${rival.nodeId}: two leaders in one term can both commit. Raft forbids this.`;
+    return { text, atMs, weight: 0.5 };
+  }
   const old = leaders.find(({ after }) => after.term < term);
   if (old !== undefined) {
     const text = `${result} of term ${term}. ${old.nodeId} has not heard of that term and still leads term ${old.after.term}, but can commit no new write.`;

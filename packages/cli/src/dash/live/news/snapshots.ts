@@ -24,7 +24,7 @@ function transferNews(event: LiveEvent, situation: Situation): News[] {
   const { nodeId, fact, atMs } = event;
   if (fact.kind === "snapshot" && fact.from !== null) {
     const text = `${nodeId} installs ${fact.from}'s snapshot up to entry ${fact.index}, which replaces its log and its state. Later entries come by AppendEntries again.`;
-    return [{ text, atMs, weight: 2.5 }];
+    return [{ text, atMs, weight: 2.2 }];
   }
   if (fact.kind !== "send" || fact.message.type !== "InstallSnapshot") return [];
   const isAway = situation.nodes.some(({ id, absence }) => id === fact.peer && absence !== null);

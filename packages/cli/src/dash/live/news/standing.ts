@@ -17,6 +17,9 @@ export function standing(situation: Situation, scene: Scene): string {
     .filter(({ role }) => role === "leader" || role === "deposedLeader")
     .toSorted((one, other) => (other.term ?? 0) - (one.term ?? 0));
   if (latest !== undefined && older.length > 0) {
+    if (older[0]?.term === latest.term) {
+      return `${latest.id} and ${older[0].id} both lead term ${latest.term}. Raft forbids this.`;
+    }
     const others = listed(older.map(({ id, term }) => `${id} still leads term ${term}`));
     return `${latest.id} leads term ${latest.term}, and ${others}. A majority has moved on to the later term, so no older leader can commit a new write.`;
   }

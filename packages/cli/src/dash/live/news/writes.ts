@@ -34,11 +34,13 @@ function awaitedBy(leader: LiveEvent, situation: Situation): Named | undefined {
 }
 
 /** The nodes that have `entry` on disk, whether or not a leader knows it. */
-function holdersOf(entry: Named, { states }: Situation): string[] {
-  return idsOf(
-    [...states.values()].filter(
-      (one) => holds(one, entry) && (one.detail?.durableIndex ?? 0) >= entry.index,
-    ),
+function holdersOf(entry: Named, { states, entryAt }: Situation): string[] {
+  const { index, term, nodeId } = entry;
+  const holders = [...states.values()].filter(
+    (one) => holds(one, entry) && (one.detail?.durableIndex ?? 0) >= index,
+  );
+  return idsOf(holders).filter(
+    (id) => entryAt(index, term, id)?.text === entryAt(index, term, nodeId)?.text,
   );
 }
 
@@ -80,11 +82,15 @@ export function pendingText(leader: LiveEvent, situation: Situation): string | n
   const appends = `${nodeId} appends ${name} to its log`;
   const stores = followers.length === 0 ? "" : `; ${they(followers, "stores", "store")} it`;
   const known = knownCopies(leader, index);
+  const count =
+    known.length === 0
+      ? "waits until it knows that a majority has it on disk"
+      : `knows of ${counted(configuration, known, "copies")} to commit it`;
   const waits = hasQuorum(
     configuration,
     (id) => known.includes(id) || reaches(nodeId, id, situation),
   )
-    ? `; ${nodeId} knows of ${counted(configuration, known, "copies")} to commit it…`
+    ? `; ${nodeId} ${count}…`
     : `; but ${nodeId} cannot reach a majority, so it does not commit it, and the client is not told "done".`;
   return fitting(appends + stores + waits, appends + waits);
 }
@@ -95,7 +101,7 @@ function commitNews(commit: LiveEvent, situation: Situation): News[] {
   const entry = subjectOf(entries, commit);
   if (entry === undefined) return [];
   const { name, index, term } = entry;
-  const outcome = situation.entryAt(index, term)?.outcome;
+  const outcome = situation.entryAt(index, term, nodeId)?.outcome;
   const original = entries.find((one) => one.name === name && one.term < term);
   let text: string;
   if (term < after.term) {
@@ -115,7 +121,7 @@ function commitNews(commit: LiveEvent, situation: Situation): News[] {
 function inheritedText({ nodeId, after, detail }: LiveEvent, { name, term }: Named): string {
   const first = detail?.log.find((one) => one.term === after.term)?.index ?? Infinity;
   // A story may run nodes that lack the rule, to show why it is needed.
-  return first > after.commitIndex
+  return first > (detail?.commitIndex ?? 0)
     ? `${nodeId} commits ${name} of term ${term} by counting its copies, with no entry of its own term on a majority. Raft forbids this.`
     : `A majority has entry ${first} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;
 }
