@@ -2,7 +2,7 @@ import { type Command, Help } from "commander";
 
 /** What a newcomer needs, in the order of need. */
 const FIRST_COMMANDS = {
-  "See Raft at work:": ["tour", "up", "dash", "status", "down"],
+  "See Raft at work:": ["tour", "lab", "up", "dash", "status", "down"],
   "Use the cluster, and break it:": ["put", "get", "kill", "start", "partition", "heal"],
 };
 
@@ -52,9 +52,8 @@ Usage: quorate ${program.usage()}
 
 ${groups.join("\n\n")}
 
-Try:
-  a cluster slow enough to watch in dash:  quorate up --slow
-  the flags and examples of one command:   quorate help kill
-  all commands, and the global options:    quorate help --all
+A cluster slow enough to watch in dash:  quorate up --slow
+The flags and examples of one command:   quorate help kill
+All commands, and the global options:    quorate help --all
 `;
 }

@@ -2,6 +2,8 @@ import type { DashOptions } from "./options.ts";
 import { DashRuntime } from "./runtime.ts";
 import { runOnce } from "./once.ts";
 import { styleOf, write } from "./output.ts";
+import { frameLines } from "./screens/frame.ts";
+import type { Interactive } from "./terminal/interactive.ts";
 import { PlainLog } from "./plain.ts";
 import { recentElection } from "./slow-motion/notices.ts";
 import { nowMs } from "../dash-state/stream.ts";
@@ -11,7 +13,6 @@ import type { Replay } from "./controller/dashboard-options.ts";
 const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
 
 export type { LocalActionResult, LocalActions, LocalNode } from "../dash-state/local-actions.ts";
-export { Narration } from "./narration/narration.ts";
 export type { DashOptions } from "./options.ts";
 
 /**
@@ -83,27 +84,50 @@ async function runPlain(runtime: DashRuntime, options: DashOptions): Promise<num
   return code === 128 + SIGNALS.SIGINT ? 0 : code;
 }
 
-/** Runs the interactive screen until the user quits, a signal arrives or the dashboard fails. */
 async function runInk(runtime: DashRuntime, options: DashOptions): Promise<number | "tour"> {
+  const { dashboard } = runtime;
+  const content: Interactive = {
+    lines: (size, style) => frameLines(dashboard.model(), size, style),
+    onChange: (listener) => dashboard.onChange(listener),
+    press: (input, key) => dashboard.press(input, key),
+    paste: (text) => dashboard.paste(text),
+    point: (at) => dashboard.point(at),
+  };
+  const ending = await runScreen(content, runtime.quit, options, () => runtime.open());
+  const hasOwnNodes = (options.replay ?? options.caption) === undefined;
+  if (hasOwnNodes && ending !== "tour" && ending !== 1) {
+    await write(options.stdout, farewell(options));
+  }
+  return ending === "quit" ? 0 : ending;
+}
+
+/**
+ * Fills the terminal with `content` until `ended` resolves. Returns an exit code instead if a signal
+ * arrives or drawing fails.
+ *
+ * @param open - runs before the first frame, when signals are already handled
+ */
+export async function runScreen<Ending>(
+  content: Interactive,
+  ended: Promise<Ending>,
+  options: DashOptions,
+  open?: () => Promise<void>,
+): Promise<Ending | number> {
   const { stdin, stdout, stderr, onFrame } = options;
   const { drawWithInk } = await importInProduction();
   using signals = listenToSignals();
   const terminalGone = Promise.withResolvers<number>();
   const onError = () => terminalGone.resolve(128 + SIGNALS.SIGHUP);
   stdout.once("error", onError);
-  await runtime.open();
-  const ending = Promise.race([
-    runtime.quit.then((leaving) => (leaving === "tour" ? leaving : 0)),
-    signals.code,
-    terminalGone.promise,
-  ]);
+  await open?.();
+  const ending = Promise.race([ended, signals.code, terminalGone.promise]);
   try {
     await drawWithInk({
-      dashboard: runtime.dashboard,
+      content,
       style: styleOf(options, true),
       framesPerSecond: Math.min(30, Math.max(1, options.fps)),
       hasKeys: stdin.isTTY,
-      hasMouse: stdin.isTTY && options.mouse === true,
+      hasMouse: stdin.isTTY && options.mouse === true && content.point !== undefined,
       stdin,
       stdout,
       stderr,
@@ -119,10 +143,7 @@ async function runInk(runtime: DashRuntime, options: DashOptions): Promise<numbe
   } finally {
     stdout.off("error", onError);
   }
-  const code = await ending;
-  const hasOwnNodes = (options.replay ?? options.narration ?? options.guide) === undefined;
-  if (hasOwnNodes && code !== "tour") await write(stdout, farewell(options));
-  return code;
+  return await ending;
 }
 
 function farewell({ localActions, hint }: DashOptions): string {

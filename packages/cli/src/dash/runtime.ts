@@ -1,5 +1,4 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
-import type { AimedFault, NodeStatus } from "@quorate/wire";
 import { connect } from "../connection/connect.ts";
 import { LiveTraces } from "./live/live-traces.ts";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
@@ -15,7 +14,6 @@ import type { ClusterFollower } from "../cluster/observation/cluster-follower.ts
 import { nowMs, openStreams, streamClient } from "../dash-state/stream.ts";
 import type { StatusMessage } from "./controls/ui-state.ts";
 import { milliseconds } from "./text/format.ts";
-import type { DashInput } from "../dash-state/store.ts";
 import { paced } from "../connection/connection-settings.ts";
 
 /** How long the prompt waits for a write. */
@@ -58,7 +56,6 @@ export class DashRuntime {
         this.#connected().inspect(address, { timeoutMs }).trace(after),
       cluster: () => this.dashboard.cluster,
       nowMs,
-      isLab: options.narration !== undefined,
       refreshLocal: () => this.dashboard.tasks.refreshLocal(),
     });
     this.dashboard = new Dashboard({
@@ -93,10 +90,7 @@ export class DashRuntime {
     await dashboard.tasks.refreshLocal();
     this.#streams = openStreams(
       this.#connected(),
-      (input) =>
-        dashboard.dispatch(
-          this.#options.narration === undefined ? input : withoutElectionGates(input),
-        ),
+      (input) => dashboard.dispatch(input),
       this.#hasPast,
     );
     dashboard.onChange(() => void this.#lookUp());
@@ -225,31 +219,4 @@ function failure(key: string, error: unknown): StatusMessage {
     return { severity: "warning", text };
   }
   return { severity: "bad", text: `${key} was not written: ${why}` };
-}
-
-/**
- * Removes the gates that decide which node campaigns from what a story's nodes report. They are the
- * lab's script, and not a fault that the story is about.
- */
-export function withoutElectionGates(input: DashInput): DashInput {
-  if (input.kind !== "link") return input;
-  const { report } = input;
-  switch (report.kind) {
-    case "state":
-      return { ...input, report: { ...report, status: withoutGates(report.status) } };
-    case "delta":
-      return { ...input, report: { ...report, changed: withoutGates(report.changed) } };
-    default:
-      return input;
-  }
-}
-
-function withoutGates<Status extends Partial<NodeStatus>>(status: Status): Status {
-  const { aimedFaults } = status;
-  if (aimedFaults === undefined) return status;
-  return { ...status, aimedFaults: aimedFaults.filter((fault) => !isElectionGate(fault)) };
-}
-
-function isElectionGate(fault: AimedFault): boolean {
-  return fault.kind === "gate" && fault.message === "PreVote" && fault.direction === "to";
 }

@@ -27,6 +27,13 @@ export interface Cast {
   readonly longTimeoutNode?: NodeId;
   /** Runs at the speed of `quorate up --slow`. */
   readonly isSlow?: boolean;
+  /**
+   * The story needs ordinary elections even in the player: pre-votes are its subject, or it relies
+   * on a timeout, such as that of a leader without a majority or of a snapshot transfer.
+   */
+  readonly preVotes?: "shown" | "hidden";
+  /** Elections are the paper's. Unless the nodes are slow, only the story makes a timer expire. */
+  readonly isPlain?: boolean;
   readonly flags?: readonly string[];
 }
 
@@ -34,6 +41,8 @@ const HOST = "127.0.0.1";
 const NODES_MAX = 9;
 /** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
+/** A heartbeat repeats a probe, so it comes only after the reply to the last one. */
+const PLAIN_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
 const LONG_ELECTION_TIMEOUT_MS = 600_000;
 
 /**
@@ -44,6 +53,7 @@ export class Daemons {
   readonly #folder = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-lab-")));
   readonly #claim: PortClaim;
   readonly #daemons = new Map<NodeId, ChildDaemon>();
+  readonly #killed = Promise.withResolvers<NodeId>();
   #cast: Cast = { voters: 0 };
   #clusterId = "";
   /** The latest stderr output of any daemon, to explain a failed start. */
@@ -67,6 +77,15 @@ export class Daemons {
     for (const id of this.up) this.processOf(id).signal("SIGKILL");
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
   };
+
+  get cast(): Cast {
+    return this.#cast;
+  }
+
+  /** Resolves when someone other than the lab kills or stops a node. */
+  get killedFromOutside(): Promise<NodeId> {
+    return this.#killed.promise;
+  }
 
   get ids(): NodeId[] {
     const { voters, spares = 0 } = this.#cast;
@@ -113,7 +132,7 @@ export class Daemons {
   }
 
   start(id: NodeId): void {
-    const { voters, longTimeoutNode, isSlow = false, flags = [] } = this.#cast;
+    const { voters, longTimeoutNode, isSlow = false, isPlain = false, flags = [] } = this.#cast;
     const founders = this.ids.slice(0, voters);
     const known = [...new Set([...founders, id])].map((one) => `${one}=${this.addressOf(one)}`);
     const command = [
@@ -124,7 +143,10 @@ export class Daemons {
         ? ["--slow"]
         : [
             "--election-timeout-ms",
-            String(id === longTimeoutNode ? LONG_ELECTION_TIMEOUT_MS : ELECTION_TIMEOUT_MS),
+            String(
+              isPlain || id === longTimeoutNode ? LONG_ELECTION_TIMEOUT_MS : ELECTION_TIMEOUT_MS,
+            ),
+            ...(isPlain ? PLAIN_FLAGS : []),
           ],
       ["--tick-ms", "25", "--log-level", "silent", ...flags],
       existsSync(this.#directoryOf(id)) ? [] : [founders.includes(id) ? "--bootstrap" : "--join"],
@@ -137,7 +159,20 @@ export class Daemons {
       detached: true,
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       onError: (text) => (this.lastError = `${id}: ${text.trim()}`),
+      onEnd: (end, isExpected) => {
+        // Any other exit code is the node's own failure.
+        if (!isExpected && (end === 0 || typeof end === "string")) this.#killed.resolve(id);
+      },
     });
+    daemon.expectNoEnd();
+  }
+
+  /** Restarts the running nodes as a slow cluster, which also ends a story's faults. */
+  async slowDown(): Promise<void> {
+    const { up } = this;
+    this.#cast = { ...this.#cast, isSlow: true };
+    await Promise.all(up.map((id) => this.kill(id)));
+    for (const id of up) this.start(id);
   }
 
   /** Sends SIGKILL, and resolves once the process has exited. */

@@ -5,7 +5,7 @@ import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { connect } from "../connection/connect.ts";
 import { CommandError } from "../shell/errors.ts";
-import { cutsBetween, rulesAt } from "../cluster/health/link-cuts.ts";
+import { cutsBetween, type LinkCut, rulesAt } from "../cluster/health/link-cuts.ts";
 import type { Cast, Daemons } from "./daemons.ts";
 import type { NodePicture } from "./log-picture.ts";
 
@@ -22,23 +22,37 @@ interface Polling {
 /** Timeout for a step that normally takes a second or two. */
 const STEP_TIMEOUT_MS = 30_000;
 const POLLING: Polling = { timeoutMs: STEP_TIMEOUT_MS, intervalMs: 40 };
+/** Nobody scripts the elections of slow nodes, so one may take many rounds. */
+const SLOW_POLLING: Polling = { timeoutMs: 180_000, intervalMs: 200 };
 const ENTRIES_SEEN = 16;
 
 /**
  * Observes and controls a story's cluster. Elections are scripted: a gate drops each node's
- * pre-votes until the story lets that node campaign.
+ * pre-votes until the story lets that node campaign. With plain elections, the story ends its timeout.
  */
 export class LabCluster {
   readonly daemons: Daemons;
   readonly #signal: AbortSignal;
-  readonly #polling: Polling;
   readonly #seen = new Map<NodeId, SeenNode>();
+  #cuts: readonly LinkCut[] = [];
+  #delayMs = 0;
   #clients: QuorateClient[] = [];
 
-  constructor(daemons: Daemons, signal: AbortSignal, polling: Polling = POLLING) {
-    this.#polling = polling;
+  constructor(daemons: Daemons, signal: AbortSignal) {
     this.daemons = daemons;
     this.#signal = signal;
+  }
+
+  get isPlain(): boolean {
+    return this.daemons.cast.isPlain === true;
+  }
+
+  get isSlow(): boolean {
+    return this.daemons.cast.isSlow === true;
+  }
+
+  get #polling(): Polling {
+    return this.isSlow ? SLOW_POLLING : POLLING;
   }
 
   /** The running nodes, as of the last refresh. */
@@ -76,10 +90,13 @@ export class LabCluster {
 
   /** Starts a new cluster, without a leader. */
   async begin(cast: Cast): Promise<void> {
+    this.#cuts = [];
+    this.#delayMs = 0;
     // On a very busy machine a node may campaign before its gate is set. If so, start over.
     await this.poll("all nodes start without an election", async () => {
       await this.close();
       await this.daemons.recast(cast);
+      this.#signal.throwIfAborted();
       await Promise.all(this.daemons.ids.map((id) => this.start(id)));
       await this.refresh();
       return this.nodes.every(
@@ -92,7 +109,7 @@ export class LabCluster {
   async start(id: NodeId): Promise<void> {
     this.daemons.start(id);
     await this.poll(`${id} starts`, async () => {
-      await this.gate(id, { message: "PreVote" });
+      if (!this.isPlain) await this.gate(id, { message: "PreVote" });
       await this.#refreshNode(id);
       return true;
     });
@@ -111,6 +128,7 @@ export class LabCluster {
   }
 
   gate(id: NodeId, choices: GateChoices): Promise<() => Promise<void>> {
+    if (choices.action === "crash") this.daemons.processOf(id).allowEnd();
     const all = { peer: null, index: null, commit: null, term: null };
     return this.aim(id, { kind: "gate", action: "drop", direction: "to", ...all, ...choices });
   }
@@ -119,20 +137,51 @@ export class LabCluster {
     for (const id of ids) await (await this.gate(id, { message: "PreVote" }))();
   }
 
+  campaign(id: NodeId): Promise<void> {
+    return this.letCampaign(id);
+  }
+
+  /** Ends the election timeout of `id`. It sends its requests only once, so it must be connected. */
+  async timeOut(id: NodeId): Promise<void> {
+    await this.until(`${id} is connected`, () =>
+      this.nodes.every(({ nodeId, peers }) =>
+        peers.every(
+          (peer) =>
+            peer.connected || ![nodeId, peer.id].includes(id) || !this.daemons.up.includes(peer.id),
+        ),
+      ),
+    );
+    await this.observer.inspect(this.daemons.addressOf(id)).expireTimer();
+  }
+
   /** Lets `id` campaign until it has won. */
   async elect(id: NodeId): Promise<void> {
-    await this.letCampaign(id);
+    await this.campaign(id);
     await this.until(`${id} is elected`, () => this.node(id).role === "leader");
   }
 
   /** Partitions these nodes from all others. With no arguments, heals the partition. */
-  async cutOff(...side: readonly NodeId[]): Promise<void> {
+  cutOff(...side: readonly NodeId[]): Promise<void> {
+    this.#cuts = cutsBetween([side, this.daemons.ids.filter((id) => !side.includes(id))]);
+    return this.delayMessages();
+  }
+
+  /** Sets the delay of every link between running nodes that is not cut. */
+  protected async delayMessages(delayMs: number = this.#delayMs): Promise<void> {
     const { daemons } = this;
-    const cuts = cutsBetween([side, daemons.ids.filter((id) => !side.includes(id))]);
+    this.#delayMs = delayMs;
     await Promise.all(
-      daemons.up.map((id) =>
-        this.observer.setFaults(daemons.addressOf(id), rulesAt(id, cuts), FAULTS_TTL_MAX_MS),
-      ),
+      daemons.up.map((id) => {
+        const cuts = rulesAt(id, this.#cuts);
+        const delays = daemons.ids
+          .filter((peer) => delayMs > 0 && peer !== id && !cuts.some((cut) => cut.peer === peer))
+          .map((peer) => ({ peer, direction: "to", dropRate: 0, delayMs }) as const);
+        return this.observer.setFaults(
+          daemons.addressOf(id),
+          [...cuts, ...delays],
+          FAULTS_TTL_MAX_MS,
+        );
+      }),
     );
   }
 

@@ -2,7 +2,8 @@ import type { NodeEventKind, NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import { pastEvents } from "../cluster/events/past-events.ts";
-import type { Audience } from "../dash/narration/audience.ts";
+import type { Audience } from "./audience.ts";
+import type { CaptionOptions } from "./film/film-editor.ts";
 import type { Daemons } from "./daemons.ts";
 import { LabCluster } from "./lab-cluster.ts";
 import { runLabProgram } from "../process/lab-program.ts";
@@ -12,6 +13,8 @@ import { legendOf, logLines, type NodePicture } from "./log-picture.ts";
 export interface Story {
   readonly name: string;
   readonly title: string;
+  /** What a learner may ask, in at most 58 characters. */
+  readonly question: string;
   /** The Raft rule that the story demonstrates. */
   readonly rule: string;
   /** Further reading, usually a section of the paper or the dissertation. */
@@ -19,7 +22,22 @@ export interface Story {
   play(stage: Stage): Promise<void>;
 }
 
-/** A story's cluster and its narration. Logs, quotes and checks come from what the nodes report. */
+/** A run in the simulator, which can disable a Raft rule. */
+export interface Simulation {
+  readonly name: string;
+  readonly rule: "with-rule" | "without-rule";
+  /** One for each of its scenes. */
+  readonly captions: readonly [string, string];
+}
+
+export function readNext({ read }: Story): string {
+  return `Read next: ${read}${read.includes("§") ? " (at raft.github.io)" : ""}`;
+}
+
+/**
+ * A story's cluster and its printed narration. Logs, quotes and checks come from what the nodes
+ * report. A story also has captions for the player, which only `FilmedStage` uses.
+ */
 export class Stage extends LabCluster {
   readonly #audience: Audience;
   readonly #explained = new Set<string>();
@@ -34,11 +52,34 @@ export class Stage extends LabCluster {
     this.#audience.hear({ kind: "title", text: `${story.name}: ${story.title}` });
     try {
       await story.play(this);
+      await this.conclude(story);
     } finally {
       await this.close();
     }
+  }
+
+  protected conclude(story: Story): Promise<void> {
     this.say(`The rule: ${story.rule}`);
-    this.say(`Read next: ${story.read}${story.read.includes("§") ? " (at raft.github.io)" : ""}`);
+    this.say(readNext(story));
+    return Promise.resolve();
+  }
+
+  /** Sets the player's text for what happens next. */
+  caption(_text: string, _options?: CaptionOptions): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** The player leaves out everything up to the next caption. */
+  skip(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** The player forgets the old logs, whose indexes and terms a recovery uses again. */
+  newLineage(): void {}
+
+  /** The player draws a client's request to `id` that will be in no trace. */
+  showRequest(_id: NodeId, _label: string): Promise<void> {
+    return Promise.resolve();
   }
 
   say(text: string): void {
@@ -94,11 +135,8 @@ export class Stage extends LabCluster {
     this.#audience.hear({ kind: "check", text: claim });
   }
 
-  /** Runs a story in the simulator, which can disable a Raft rule. Returns its two scenes. */
-  simulate(
-    name: string,
-    rule: "with-rule" | "without-rule",
-  ): Promise<[NodePicture[], NodePicture[]]> {
+  /** Returns the two scenes of the run. */
+  simulate({ name, rule }: Simulation): Promise<[NodePicture[], NodePicture[]]> {
     return runLabProgram("simulate", name, rule);
   }
 }

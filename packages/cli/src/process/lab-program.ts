@@ -6,7 +6,7 @@ import { CommandError } from "../shell/errors.ts";
 
 /** Runs a job that needs the core or storage of `@quorate/node` in a child process. */
 export async function runLabProgram<Result>(
-  job: "prepare" | "simulate" | "export-test",
+  job: "prepare" | "simulate" | "film" | "export-test",
   ...args: readonly string[]
 ): Promise<Result> {
   const program = fileURLToPath(import.meta.resolve("#lab"));

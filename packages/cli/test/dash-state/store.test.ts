@@ -6,7 +6,6 @@ import type { FeedLine } from "../../src/dash-state/event-feed.ts";
 import { hasAnyStatus } from "../../src/dash-state/evaluate-health.ts";
 import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
 import { emptyCluster, type LinkReport, reduce } from "../../src/dash-state/store.ts";
-import { withoutElectionGates } from "../../src/dash/runtime.ts";
 import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];
@@ -267,19 +266,6 @@ describe("store: the cluster", () => {
       THREE.map((id) => verdictOf(cluster, id)),
       ["live", "live", "silent"],
     );
-  });
-
-  it("in a story, the gates that script elections are no fault, but other gates are", () => {
-    const cluster = new SyntheticCluster(THREE);
-    const healthWith = (message: "PreVote" | "AppendEntries"): string => {
-      const any = { peer: null, index: null, commit: null, term: null };
-      const gate = { kind: "gate", action: "drop", direction: "to", message, ...any } as const;
-      const report = { kind: "delta", changed: { aimedFaults: [gate] } } as const;
-      cluster.input(withoutElectionGates({ kind: "link", address: addressOf("n1"), report }));
-      return cluster.state.report.health;
-    };
-    cluster.report();
-    assert.deepEqual([healthWith("PreVote"), healthWith("AppendEntries")], ["healthy", "degraded"]);
   });
 
   it("says once that there is no leader, after a second without one", () => {

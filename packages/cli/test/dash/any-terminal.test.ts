@@ -100,7 +100,6 @@ function screensWith(text: string): ScreenModel[] {
   ];
   return [
     ...views.map((ui) => ({ ...model, ui: { ...typed, ...ui } })),
-    { ...model, narration: { passages: [{ kind: "text", text }], prompt: "", isSimulated: false } },
     {
       ...model,
       moment: momentOf(

@@ -48,7 +48,6 @@ function modelOf(cluster: SyntheticCluster, ui: Partial<UiState> = {}): ScreenMo
     ui: { ...INITIAL_UI, ...ui },
     selected: view.rows[1] ?? null,
     lookups: NO_LOOKUPS,
-    narration: null,
     position: "1/1",
     permissions: LOCAL,
     clusterName: "demo",

@@ -4,7 +4,6 @@ import { setImmediate } from "node:timers/promises";
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
 import { LiveTraces } from "../../src/dash/live/live-traces.ts";
-import { Guide } from "../../src/dash/narration/guide.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { paintedWidthOf } from "../../src/dash/text/format.ts";
 import { TracedCluster } from "../playback/traced-cluster.ts";
@@ -283,16 +282,12 @@ test("live view: an ordinary cluster gets no requests and no extra frames", () =
   assert.deepEqual([asked, press().moment], [[], null]);
 });
 
-test("live view: the keys change the tour's cluster only once it is handed over", () => {
-  const guide = new Guide(true);
+test("live view: o makes the selected node time out", () => {
   const expired: string[] = [];
   const { cluster, press } = driven({
-    guide,
     expireTimer: (address) => Promise.resolve(void expired.push(address)),
   });
   cluster.report(cluster.ids, { messageDelayMs: 500 });
-  assert.match(press("o").ui.message?.text ?? "", /when the tour ends/u);
-  guide.handOver("Yours", []);
   press("down", "o");
   assert.deepEqual(expired, [addressOf("n2")]);
 });

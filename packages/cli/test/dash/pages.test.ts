@@ -5,7 +5,6 @@ import { serialize } from "node:v8";
 import { Past } from "../../src/dash-state/moments.ts";
 import { KEYMAP } from "../../src/dash/controls/keymap.ts";
 import { mouseTargets } from "../../src/dash/controls/mouse.ts";
-import { Narration } from "../../src/dash/narration/narration.ts";
 import { afterFailover, busySecond, driven } from "./driven.ts";
 import { eventOf } from "./synthetic.ts";
 
@@ -76,19 +75,6 @@ test("effects count only nodes that can vote, and promise no change without a qu
   press("escape", "d", "y");
   assert.match(screen(), /a membership change needs a quorum/u);
   assert.deepEqual(commands, []);
-});
-
-test("a story stands below the nodes, scrolls, and waits for n; a simulated scene has the screen", async () => {
-  const narration = new Narration(true);
-  const { press, screen } = driven({ narration });
-  for (const text of ["first", "second"]) narration.hear({ kind: "text", text });
-  const paused = narration.pause();
-  press("up");
-  assert.match(screen(), /LEADER[^]*n continues ─╮\n│ first +│\n│ +│/u);
-  press("n");
-  await paused;
-  narration.hear({ kind: "simulated", text: "logs" });
-  assert.match(screen(), /^.*\n\n╭─ Story.*\n│ first +│\n│ second +│\n│ +logs/u);
 });
 
 test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {

@@ -6,7 +6,6 @@ import { encodeEventName } from "@quorate/wire";
 import { widthOf } from "../../src/dash/text/format.ts";
 import { NO_LOOKUPS } from "../../src/dash/controls/lookups.ts";
 import { mouseTargets } from "../../src/dash/controls/mouse.ts";
-import { Narration } from "../../src/dash/narration/narration.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel, ScreenSize } from "../../src/dash/screens/model.ts";
 import { startPlayback } from "../../src/dash/controls/playback.ts";
@@ -98,15 +97,6 @@ describe("screens: a cluster under load", () => {
         assert.match(text, /─ Cluster[^]*─ Events/u);
         assert.equal(text.match(/│[ ▸] n\d .*[●★] \w+ +7 /gu)?.length, count);
       }
-    }
-  });
-
-  it("a story has the diagram and the logs above it", () => {
-    const narration = new Narration(true);
-    narration.hear({ kind: "text", text: "Two nodes believe that they lead." });
-    const model = SITUATIONS.partitioned({ narration }).press();
-    for (const size of SIZES.slice(1)) {
-      assert.match(draw(model, size).join("\n"), /─ Cluster[^]*│7!│7!│[^]*─ Story.*\n│ Two nodes/u);
     }
   });
 

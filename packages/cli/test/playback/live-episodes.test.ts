@@ -40,7 +40,6 @@ class Watched {
       },
       cluster: () => this.dash.state,
       nowMs: () => real.nowMs,
-      isLab: false,
     });
     this.#report();
   }

@@ -6,6 +6,9 @@ import { test } from "node:test";
 
 import { until } from "@quorate/testkit/eventually";
 import { scaled } from "@quorate/testkit/scale";
+import { Daemons } from "../../src/lab/daemons.ts";
+import { FilmEditor } from "../../src/lab/film/film-editor.ts";
+import { FilmedStage } from "../../src/lab/film/filmed-stage.ts";
 import { STORIES } from "../../src/lab/stories/index.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
@@ -30,11 +33,30 @@ test("lab: stories end as the paper says, and tell their logs and their rule", a
   }
 });
 
+for (const story of STORIES.filter(({ name }) => scaled(0, 1) === 1 || name === "leader-crash-2")) {
+  test(`lab: the film of ${story.name} has messages, and pre-votes only as its subject`, async (t) => {
+    await using daemons = await Daemons.reserve();
+    const film = new FilmEditor(story.name, story.question);
+    await new FilmedStage(daemons, film, t.signal).perform(story);
+    const labels = film.steps.flatMap(({ momentAt }) =>
+      momentAt(1).scene.messages.map(({ label }) => label),
+    );
+    assert.notDeepEqual(labels, []);
+    assert.equal(labels.includes("PreVote"), daemons.cast.preVotes === "shown");
+    assert.equal(await Promise.race([daemons.killedFromOutside, Promise.resolve(null)]), null);
+    const [victim = ""] = daemons.up;
+    daemons.processOf(victim).signal("SIGKILL");
+    assert.equal(await daemons.killedFromOutside, victim);
+  });
+}
+
 test("lab: lists its stories, and names those that were meant", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   assert.equal((await quorate.succeed("lab", "list")).trim().split("\n").length, 28);
   assert.match((await quorate.fail(3, "lab", "run", "figure8")).stderr, /lab run figure-8/u);
   await quorate.fail(2, "lab", "run");
+  assert.match((await quorate.fail(2, "lab", "lst")).stderr, /unknown command.*lab list/su);
+  assert.match(await quorate.succeed("lab"), /^Usage: /u);
 });
 
 for (const signal of ["SIGINT", "SIGKILL"] as const) {

@@ -17,9 +17,8 @@ test(
       rows: 24,
       environment: { XDG_STATE_HOME: stateHome },
     });
-    await terminal.shows(/Tour 1\/6.*Enter continues.*★ LEADER/su, TOUR_MS);
-    await terminal.shows(/[ ⠀-⣿]heartbeat /u);
-    const skipping = setInterval(() => terminal.press("n"), 500);
+    await terminal.shows(/Tour 1\/6.*★ LEADER.*Enter continues/su, TOUR_MS);
+    const skipping = setInterval(() => terminal.press("n"), 200);
     await terminal.shows(/Three things to try/u, TOUR_MS).finally(() => clearInterval(skipping));
     await terminal.shows(/(?:x=2✓[^\n]*x=4✓.*){5}/su);
     terminal.press("w", "y", "=", "5", "Enter");

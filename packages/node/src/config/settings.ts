@@ -67,6 +67,8 @@ export interface NodeConfig extends EtcdConfig {
    * by its silence. `parseNodeConfig` also lengthens the two intervals above, unless they are set.
    */
   readonly slow?: boolean;
+  /** Elects as in the paper, without PreVote and CheckQuorum. `slow` implies it. */
+  readonly plainElections?: boolean;
   /**
    * The leader serves reads without contacting a quorum for a while after it last heard from one
    * (Diss. §6.4.1). All members must use the same value. Reads stay linearizable only if no
@@ -281,6 +283,11 @@ const ROWS: Rows = {
   slow: {
     flag: "slow",
     help: "for learning: slow enough to watch; set on all members or none",
+    ...SWITCH,
+  },
+  plainElections: {
+    flag: "plain-elections",
+    help: "for the lab: the elections of --slow, at full speed",
     ...SWITCH,
   },
   leaseReads: {

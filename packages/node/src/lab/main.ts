@@ -14,7 +14,7 @@ import { StorageError, toErrorRecord } from "../storage/failures/storage-error.t
 import { runArchiveJob } from "../archive/archive-program.ts";
 import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
 import { exportTest } from "./replay/export-test.ts";
-import { simulateStory } from "./simulated-stories.ts";
+import { filmStory, simulateStory } from "./simulated-stories.ts";
 
 async function run([
   job,
@@ -24,6 +24,7 @@ async function run([
 ]: readonly string[]): Promise<unknown> {
   if (job === "prepare") return await prepareLogs(JSON.parse(first) as PreparedLogs);
   if (job === "simulate") return simulateStory(first, second === "with-rule");
+  if (job === "film") return filmStory(first, second === "with-rule");
   if (job === "export-test") return await exportTest(first, second, third);
   if (job === "check-backup") return await checkBackup(process.stdin);
   if (job === "archive") return await runArchiveJob(JSON.parse(first) as ArchiveJob);

@@ -1,7 +1,6 @@
 import type { DescribedEntry, NodeId, NodeStatus } from "@quorate/wire";
 import { encodeCommand } from "../kv/commands/command-codec.ts";
 import { RaftCore } from "../raft/index.ts";
-import { describeEntry } from "../reports/entry-text.ts";
 import {
   WithoutCommitRule,
   WithoutJointConsensus,
@@ -10,6 +9,9 @@ import {
 import type { ClusterStart } from "../sim/stepped/cluster-start.ts";
 import { Cluster } from "../sim/stepped/cluster.ts";
 import { TICKS } from "../sim/stepped/inputs.ts";
+import { describeLog, FilmedCluster } from "./filmed-cluster.ts";
+import type { MissingRule } from "./replay/flawed-core.ts";
+import type { SimulatedCue } from "./replay/simulated-cue.ts";
 
 /** The state of all nodes at one moment. The CLI narrates and checks it. */
 type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"> & {
@@ -20,6 +22,9 @@ type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | 
 interface SimulatedStory {
   readonly start: ClusterStart;
   readonly withoutRule: typeof RaftCore;
+  /** The same for a filmed run, which never has pre-votes. */
+  readonly missingRule?: MissingRule;
+  prepare(cluster: Cluster): void;
   /** Yields at each scene. */
   play(cluster: Cluster): Generator<void>;
 }
@@ -31,8 +36,9 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
       currentTerms: { n1: 3, n2: 3, n3: 3, n4: 3 },
     },
     withoutRule: WithoutCommitRule,
+    missingRule: "commit",
+    prepare: (cluster) => cluster.crash("n5"),
     *play(cluster) {
-      cluster.crash("n5");
       // Deliver only heartbeats that carry no commit index.
       cluster.holds = ({ from, message }) =>
         from === "n1" &&
@@ -51,20 +57,26 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
   "naive-change": {
     start: { logs: { n1: [], n2: [], n3: [], n4: [], n5: [] }, voters: ["n1", "n2", "n3"] },
     withoutRule: WithoutJointConsensus,
+    missingRule: "joint",
+    prepare: electFirst,
     *play(cluster) {
-      cluster.elect("n1");
-      cluster.tick(TICKS.heartbeatTicks);
       cluster.isolate("n2", "n3");
       cluster.changeMembers("n1", { voters: cluster.ids }, { force: true });
       cluster.tick(TICKS.heartbeatTicks);
       yield;
       cluster.crash("n1");
       cluster.restart("n1");
-      cluster.campaign("n1");
-      cluster.elect("n2");
-      putAt(cluster, "n1", "1");
-      putAt(cluster, "n2", "2");
-      putAt(cluster, "n2", "3");
+      if (cluster instanceof FilmedCluster) {
+        // The live view knows an entry by its index and term, which two leaders' writes would share.
+        for (const id of ["n1", "n2"]) cluster.step(id, (core) => core.expireTimer());
+        cluster.settle();
+      } else {
+        cluster.campaign("n1");
+        cluster.elect("n2");
+        putAt(cluster, "n1", "1");
+        putAt(cluster, "n2", "2");
+        putAt(cluster, "n2", "3");
+      }
       cluster.tick(TICKS.heartbeatTicks);
       yield;
     },
@@ -72,9 +84,8 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
   "slow-link": {
     start: { logs: { n1: [], n2: [], n3: [] } },
     withoutRule: WithoutPreVote,
+    prepare: electFirst,
     *play(cluster) {
-      cluster.elect("n1");
-      cluster.tick(TICKS.heartbeatTicks);
       cluster.isolate("n3");
       cluster.tick(6 * TICKS.electionTicks);
       yield;
@@ -87,13 +98,40 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
 
 /** Runs a story on simulated servers, with or without the Raft rule that it demonstrates. */
 export function simulateStory(name: string, hasRule: boolean): Scene[] {
-  const story = STORIES[name];
-  if (story === undefined) throw new Error(`there is no simulated story "${name}"`);
+  const story = storyNamed(name);
   const coreClass = hasRule ? RaftCore : story.withoutRule;
   // The invariant checkers would stop the run at the first violation, before its effects are
   // visible.
   const cluster = new Cluster({ ...story.start, coreClass, isChecked: hasRule });
+  story.prepare(cluster);
   return Array.from(story.play(cluster), () => cluster.ids.map((id) => pictureOf(cluster, id)));
+}
+
+/** Like {@link simulateStory}, with the cues of the preparation and then those of each scene. */
+export function filmStory(
+  name: string,
+  hasRule: boolean,
+): { scenes: Scene[]; parts: SimulatedCue[][] } {
+  const story = storyNamed(name);
+  const cluster = new FilmedCluster(story.start, hasRule ? undefined : story.missingRule);
+  story.prepare(cluster);
+  const parts = [cluster.takeCues()];
+  const scenes = Array.from(story.play(cluster), () => {
+    parts.push(cluster.takeCues());
+    return cluster.ids.map((id) => pictureOf(cluster, id));
+  });
+  return { scenes, parts };
+}
+
+function storyNamed(name: string): SimulatedStory {
+  const story = STORIES[name];
+  if (story === undefined) throw new Error(`there is no simulated story "${name}"`);
+  return story;
+}
+
+function electFirst(cluster: Cluster): void {
+  cluster.elect("n1");
+  cluster.tick(TICKS.heartbeatTicks);
 }
 
 function putAt(cluster: Cluster, id: NodeId, value: string): void {
@@ -103,9 +141,6 @@ function putAt(cluster: Cluster, id: NodeId, value: string): void {
 
 function pictureOf(cluster: Cluster, nodeId: NodeId): Scene[number] {
   const { role, currentTerm, leaderId, commitIndex } = cluster.view(nodeId);
-  const log = cluster
-    .logTerms(nodeId)
-    .flatMap((_, at) => cluster.core(nodeId).entryAt(at + 1) ?? []);
   return {
     nodeId,
     isUp: cluster.isUp(nodeId),
@@ -113,6 +148,6 @@ function pictureOf(cluster: Cluster, nodeId: NodeId): Scene[number] {
     currentTerm,
     commitIndex,
     leaderId,
-    entries: log.map(describeEntry),
+    entries: describeLog(cluster.core(nodeId)),
   };
 }

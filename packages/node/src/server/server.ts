@@ -182,7 +182,7 @@ function raftConfigOf(config: NodeConfig): RaftConfig {
     heartbeatTicks: heartbeatIntervalMs / tickIntervalMs,
     electionTicks: electionTimeoutMs / tickIntervalMs,
     leaseReads,
-    ...(config.slow === true ? { plainElections: true } : {}),
+    ...(config.slow === true || config.plainElections === true ? { plainElections: true } : {}),
     trailingEntries,
   };
 }

@@ -9,17 +9,15 @@ import { Daemons } from "../../lab/daemons.ts";
 import { Stage, type Story } from "../../lab/stage.ts";
 import { STORIES } from "../../lab/stories/index.ts";
 import { tour } from "../../lab/stories/partitions.ts";
-import { type Audience, type Passage, passageLines } from "../../dash/narration/audience.ts";
-import { tourInDash } from "./tour.ts";
-import { dashDefaults } from "./dash-defaults.ts";
+import { type Audience, type Passage, passageLines } from "../../lab/audience.ts";
 import type { Tone } from "../../output/colors.ts";
 
 const EXAMPLES = `
 Examples:
+  quorate lab                              choose a story from the course
   quorate lab list
   quorate lab run split-brain
   quorate lab run figure-8 --step          press Enter for each step
-  quorate lab run figure-7 --step --dash   with the live dashboard
   quorate lab run --all
 
 Each story runs on its own temporary cluster. Exit code 8: an outcome differed from the paper.
@@ -127,40 +125,73 @@ async function run(
       },
     );
   }
-  return await (flags.dash
-    ? performInDash(context, first, flags.step)
-    : runStories(context, stories, flags.step ? "step" : "fast"));
+  if (more.length === 0) {
+    const player = await loadPlayer(context);
+    if (player !== null && (flags.dash || player.fitsScreen())) {
+      return await player.playStory(context, first, flags.step);
+    }
+  }
+  if (flags.dash) {
+    throw new CommandError(
+      "usage",
+      context.printer.format === "json" ? "dash has no JSON output" : "--dash needs a terminal",
+      { try: [`quorate lab run ${first.name}`] },
+    );
+  }
+  return await runStories(context, stories, flags.step ? "step" : "fast");
+}
+
+/** Null unless a screen can be drawn. Other runs do not pay for loading the dashboard. */
+async function loadPlayer(
+  context: CommandContext,
+): Promise<Omit<typeof import("./lab-player.ts"), "canDraw"> | null> {
+  const { printer, stdin } = context;
+  if (!printer.isTerminal || printer.format === "json" || stdin.isTTY !== true) return null;
+  const { canDraw, fitsScreen, offerCourse, playStory, playTour } = await import("./lab-player.ts");
+  return canDraw(context) ? { fitsScreen, offerCourse, playStory, playTour } : null;
 }
 
 export function addLabCommands({ program, act }: CommandLine): void {
   program
     .command("tour")
-    .summary("see a failover, a split brain and a repair, in two minutes")
+    .summary("see a failover, a split brain and a repair, step by step")
     .description(
-      "Demonstrates a failover, a split brain and log repair on a temporary five-node cluster. On a terminal, it runs slowly in the dashboard, and then hands you the cluster.",
+      "Demonstrates a failover, a split brain and log repair on a temporary five-node cluster. On a terminal, it plays in the live view, and then hands you the cluster.",
     )
     .option("--step", "wait for Enter after each step", false)
     .addHelpText("after", "\nExamples:\n  quorate tour\n  quorate tour --step\n")
     .action(({ step }: Pick<RunFlags, "step">) =>
       act(async (context) => {
         const isInteractive = context.printer.isTerminal && context.printer.format !== "json";
-        const code = isInteractive ? await tourInDash(context, step) : null;
-        return (
-          code ??
-          (await runStories(context, [tour], step ? "step" : isInteractive ? "reading" : "fast"))
+        const player = await loadPlayer(context);
+        if (player?.fitsScreen() === true) return await player.playTour(context, step);
+        return await runStories(
+          context,
+          [tour],
+          step ? "step" : isInteractive ? "reading" : "fast",
         );
       }),
     );
   const lab = program
     .command("lab")
-    .summary("run scenarios from the Raft paper on real nodes")
+    .summary("take the course: watch each part of Raft on real nodes")
     .description(
-      "Runs scenarios from the Raft paper on real nodes, narrates them, and checks each outcome.",
+      "Runs scenarios from the Raft paper on real nodes, narrates them, and checks each outcome. On a terminal, it offers them as a course, and plays a single story in the live view.",
     )
     .addHelpText("after", EXAMPLES)
-    .helpCommand(false);
+    .helpCommand(false)
+    .allowExcessArguments();
+  lab.action(() => {
+    // With an action, commander no longer reports a misspelt subcommand. Its types omit this method.
+    if (lab.args.length > 0) (lab as typeof lab & { unknownCommand(): never }).unknownCommand();
+    return act(async (context) => {
+      const player = await loadPlayer(context);
+      return player?.fitsScreen() === true ? await player.offerCourse(context) : lab.outputHelp();
+    });
+  });
   lab
     .command("list")
+    .allowExcessArguments(false)
     .summary("list the stories")
     .action(() => act(list));
   lab
@@ -168,45 +199,8 @@ export function addLabCommands({ program, act }: CommandLine): void {
     .summary("run one or more stories")
     .option("--all", "run every story in turn", false)
     .option("--step", "wait for Enter after each step", false)
-    .option("--dash", "show the story in the dashboard", false)
+    .option("--dash", "fail unless the story can play in the live view", false)
     .action((names: string[], flags: RunFlags) => act((context) => run(context, names, flags)));
-}
-
-/** Narrates a story below a dashboard of its nodes, which stays open until the user quits. */
-async function performInDash(
-  context: CommandContext,
-  story: Story,
-  isStepped: boolean,
-): Promise<number> {
-  const { runDash, whyPlain, Narration } = await import("../../dash/index.ts");
-  const defaults = dashDefaults(context);
-  if (whyPlain(defaults) !== null || context.stdin.isTTY !== true) {
-    throw new CommandError("usage", "--dash needs a terminal", {
-      try: [`quorate lab run ${story.name}`],
-    });
-  }
-  context.interrupts.leaveToCommand();
-  await using daemons = await Daemons.reserve();
-  const left = new AbortController();
-  const narration = new Narration(isStepped);
-  const played = new Stage(daemons, narration, left.signal).perform(story).then(
-    () => narration.end("The outcome matches the paper."),
-    (error: unknown) => {
-      narration.end(`The story failed: ${error instanceof Error ? error.message : ""}.`);
-      return left.signal.aborted ? undefined : error;
-    },
-  );
-  const code = await runDash({
-    ...defaults,
-    endpoints: [daemons.addressOf("n1")],
-    clusterName: story.name,
-    narration,
-  });
-  left.abort();
-  narration.leave();
-  const failure = await played;
-  if (failure instanceof Error) throw failure;
-  return code === "tour" ? 0 : code;
 }
 
 /** When a story continues: immediately, after a reading delay or Enter, or only after Enter. */

@@ -1,8 +1,7 @@
 import type { Moment, Past } from "../../dash-state/moments.ts";
 import type { EpisodeSource } from "../../playback/episode.ts";
 import type { LiveTraces } from "../live/live-traces.ts";
-import type { Guide } from "../narration/guide.ts";
-import type { Narration } from "../narration/narration.ts";
+import type { Caption } from "../story/caption.ts";
 import type { TaskOptions } from "../controls/task-runner.ts";
 
 /** A recording, ready to be stepped through. */
@@ -31,9 +30,8 @@ export interface DashboardOptions extends TaskOptions {
   readonly replay?: Replay;
   /** The elections and writes that slow motion replays. */
   readonly episodes?: EpisodeSource;
-  readonly narration?: Narration;
-  /** The tour, which has the cluster to itself until its last caption. */
-  readonly guide?: Guide;
+  /** Stands above a cluster that the tour or a story has handed over. */
+  readonly caption?: Caption;
   readonly traces?: Pick<LiveTraces, "at">;
   /** Initial text of the status line. */
   readonly greeting?: string;

@@ -143,8 +143,7 @@ export class Dashboard {
       selected,
       lookups: this.#lookups,
       moment: this.#options.traces?.at(view, focus?.id ?? null) ?? null,
-      caption: this.#options.guide?.caption ?? null,
-      narration: this.#options.narration ?? null,
+      caption: this.#options.caption ?? null,
       position: `${this.#past.indexAt(atMs) + 1}/${this.#past.moments.length}`,
       permissions: this.#permissions(),
       clusterName: this.#options.clusterName,
@@ -187,7 +186,6 @@ export class Dashboard {
     return {
       readOnly: this.#options.readOnly,
       hasLocalActions: this.#options.localActions !== null,
-      isGuided: this.#options.guide?.caption.isLast === false,
       isFrozen: this.#ui.frozen !== null,
       isReplay: this.#options.replay !== undefined,
     };
@@ -201,10 +199,6 @@ export class Dashboard {
       return;
     }
     const { action, changes } = found;
-    const { guide } = this.#options;
-    const isNext =
-      action === "continueStory" || (action === "inspect" && this.#ui.page === "nodes");
-    if (isNext && guide?.caption.isLast === false) return guide.goOn();
     // A running load can be stopped even while the screen is frozen.
     const isStop = action === "demoLoad" && this.#ui.isLoadRunning;
     const why = changes && !isStop ? changesRefused(this.#permissions()) : null;
@@ -236,9 +230,6 @@ export class Dashboard {
         );
       case "demoLoad":
         return this.#setUi(toggleLoad(model));
-      case "continueStory":
-        this.#options.narration?.goOn();
-        return this.#setUi({ anchor: null });
       case "heal":
       case "applyPartition":
       case "moveLeader":
@@ -296,8 +287,6 @@ export class Dashboard {
 
   #setUi(changes: Partial<UiState>): void {
     this.#ui = { ...this.#ui, ...changes };
-    const { frozen, page, mode } = this.#ui;
-    this.#options.guide?.hold(frozen !== null || page !== "nodes" || mode !== "browse");
     this.#changed();
   }
 

@@ -146,10 +146,6 @@ function move(model: ScreenModel, steps: number): Change {
   if (ui.mode === "help") return { anchor: within((ui.anchor ?? 0) + steps, 0, HELP_ROWS - 1) };
   if (ui.mode === "partition") return select(model, steps);
   switch (ui.page) {
-    case "nodes":
-      return model.narration === null
-        ? select(model, steps)
-        : moveInStory(ui, model.narration.passages.length, steps);
     case "keys":
       return moveInKeys(model, steps);
     case "history":
@@ -179,11 +175,6 @@ function moveInHistory({ ui, lookups }: ScreenModel, steps: number): Change {
   const changes = lookups.history?.changes ?? [];
   const row = within(rowOfChange(changes, ui.anchor) + steps, 0, changes.length - 1);
   return { anchor: row === 0 ? null : (changes[row]?.revision ?? null) };
-}
-
-function moveInStory({ anchor }: UiState, passages: number, steps: number): Change {
-  const shown = (anchor ?? passages) + steps;
-  return { anchor: shown >= passages ? null : Math.max(1, shown) };
 }
 
 function moveInEvents({ ui, view }: ScreenModel, steps: number): Change {

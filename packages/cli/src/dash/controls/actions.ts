@@ -16,8 +16,6 @@ export interface Permissions {
   readonly hasLocalActions: boolean;
   readonly isFrozen: boolean;
   readonly isReplay?: boolean;
-  /** Whether the tour is still running. */
-  readonly isGuided?: boolean;
 }
 
 /** Whether `action` acts on a node's process. */
@@ -28,9 +26,6 @@ export function isFaultAction(action: KeyAction): action is FaultAction {
 /** Why the keys that change the cluster are disabled, or null if they are enabled. */
 export function changesRefused(permissions: Permissions): string | null {
   if (permissions.isReplay === true) return "this is a recording, so nothing can be changed";
-  if (permissions.isGuided === true) {
-    return "the cluster is yours when the tour ends; Enter continues it";
-  }
   if (permissions.isFrozen) return "the screen is frozen; press space to return to the live view";
   return permissions.readOnly ? "this dashboard is read-only" : null;
 }

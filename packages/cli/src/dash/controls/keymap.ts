@@ -63,7 +63,6 @@ export type KeyAction =
   | "submit"
   | "partition"
   | "confirm"
-  | "continueStory"
   | "quit";
 
 /** An entry of the table that drives key dispatch, the footer and the help page. */
@@ -126,7 +125,6 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     views("/", "filter", null, "filter events (!word hides), or keys by prefix"),
     views("escape", "back", null, "return to the nodes page"),
     changes("T", "tour", null, "take the tour (asks first)"),
-    views("n", "continueStory", null, "continue a lab story"),
     views("?", "help", "help", "show or close this help"),
     views("q ctrl+c", "quit", "quit", "quit; only a tour's nodes stop"),
   ],

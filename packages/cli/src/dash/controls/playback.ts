@@ -1,14 +1,31 @@
-/* The position in an episode that slow motion shows, and how it moves. Pure. */
+/* The position in an episode of slow motion or in a story, and how it moves. Pure. */
 import type { Episode } from "../../playback/episode.ts";
 import { folded } from "../../playback/folded-steps.ts";
+import type { KeyAction } from "./keymap.ts";
 
 /** Duration of a step at normal speed: enough to follow its message and to skim its sentence. */
 const STEP_MS = { least: 2000, perCharacter: 35 } as const;
 
 const SPEEDS = [0.25, 0.5, 1, 2, 4, 8] as const;
 
-export interface Playback {
-  readonly episode: Episode;
+const STEPS: Readonly<Record<string, number>> = {
+  left: -1,
+  up: -1,
+  k: -1,
+  "shift+left": -10,
+  "shift+right": 10,
+  pageup: -10,
+  pagedown: 10,
+  home: -Infinity,
+  end: Infinity,
+};
+
+interface Playable {
+  readonly steps: readonly { readonly sentence: string }[];
+}
+
+export interface Playback<Shown extends Playable = Episode> {
+  readonly episode: Shown;
   /** Index of the current step. */
   readonly step: number;
   /** The part of the step's time that has passed, from 0 to 1. */
@@ -19,16 +36,19 @@ export interface Playback {
   readonly speed: number;
 }
 
-export function startPlayback(episode: Episode, speed = 1): Playback {
+export function startPlayback<Shown extends Playable>(episode: Shown, speed = 1): Playback<Shown> {
   return { episode, step: 0, elapsed: 0, motion: "playing", speed };
 }
 
-export function hasEnded({ episode, step, elapsed }: Playback): boolean {
+export function hasEnded({ episode, step, elapsed }: Playback<Playable>): boolean {
   return step >= episode.steps.length - 1 && elapsed >= 1;
 }
 
 /** The playback after `passedMs`. It never skips a step, however long a frame takes. */
-export function advance(playback: Playback, passedMs: number): Playback {
+export function advance<Shown extends Playable>(
+  playback: Playback<Shown>,
+  passedMs: number,
+): Playback<Shown> {
   const { episode, step, motion, speed } = playback;
   if (motion === "paused") return playback;
   const readingMs = STEP_MS.perCharacter * (episode.steps[step]?.sentence.length ?? 0);
@@ -40,14 +60,17 @@ export function advance(playback: Playback, passedMs: number): Playback {
 }
 
 /** Moves by `steps`, which may be infinite, and plays only the step that it reaches. */
-export function stepBy(playback: Playback, steps: number): Playback {
+export function stepBy<Shown extends Playable>(
+  playback: Playback<Shown>,
+  steps: number,
+): Playback<Shown> {
   const last = playback.episode.steps.length - 1;
   const step = Math.max(0, Math.min(playback.step + steps, last));
   return { ...playback, step, elapsed: 0, motion: "stepping" };
 }
 
 /** Pauses or resumes. After the last step, it starts again. */
-export function togglePause(playback: Playback): Playback {
+function togglePause<Shown extends Playable>(playback: Playback<Shown>): Playback<Shown> {
   if (hasEnded(playback)) return startPlayback(playback.episode, playback.speed);
   return { ...playback, motion: playback.motion === "playing" ? "paused" : "playing" };
 }
@@ -66,7 +89,10 @@ export function toggleFolding(playback: Playback): Playback {
   return { ...playback, episode, step };
 }
 
-export function changeSpeed(playback: Playback, direction: 1 | -1): Playback {
+function changeSpeed<Shown extends Playable>(
+  playback: Playback<Shown>,
+  direction: 1 | -1,
+): Playback<Shown> {
   const speed =
     direction > 0
       ? SPEEDS.find((one) => one > playback.speed)
@@ -74,10 +100,34 @@ export function changeSpeed(playback: Playback, direction: 1 | -1): Playback {
   return { ...playback, speed: speed ?? playback.speed };
 }
 
+export function stepsOfKey(key: string): number {
+  return STEPS[key] ?? 1;
+}
+
+/** Handles the keys that pause, step, restart and change the speed, and ignores all others. */
+export function movePlayback<Shown extends Playable>(
+  action: KeyAction,
+  key: string,
+  playback: Playback<Shown>,
+): Playback<Shown> {
+  switch (action) {
+    case "pausePlayback":
+      return togglePause(playback);
+    case "stepPlayback":
+      return stepBy(playback, stepsOfKey(key));
+    case "playbackSpeed":
+      return changeSpeed(playback, key === "-" ? -1 : 1);
+    case "restartPlayback":
+      return startPlayback(playback.episode, playback.speed);
+    default:
+      return playback;
+  }
+}
+
 /** The part of a step's time in which its message travels. The rest is for reading. */
 const TRAVEL_PART = 0.6;
 
 /** How far the current step's message has travelled, from 0 to 1. */
-export function messageProgress({ elapsed }: Playback): number {
+export function messageProgress({ elapsed }: Playback<Playable>): number {
   return Math.min(1, elapsed / TRAVEL_PART);
 }

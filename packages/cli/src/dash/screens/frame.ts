@@ -79,11 +79,10 @@ function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly
 }
 
 function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  const { view, narration } = model;
+  const { view } = model;
   if (hasLivePage(model)) return livePage(model, size, paint);
-  if (narration?.isSimulated === true) return feedPanel(model, size, paint);
   const hasStatus = view.rows.some((row) => row.status !== null || row.local !== null);
-  return narration === null && view.health === "unreachable" && !hasStatus
+  return view.health === "unreachable" && !hasStatus
     ? unreachablePage(model, size, paint)
     : nodesPage(model, size, paint);
 }
@@ -145,7 +144,7 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
 
 /** Why the cluster is not healthy, or else a few figures of the leader. */
 function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  const { view, hint, ui, narration } = model;
+  const { view, hint, ui } = model;
   const isTall = size.rows >= SUMMARY_MIN_ROWS;
   const isFirstPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
   if (!isTall && (!isFirstPage || hasLivePage(model))) return [];
@@ -154,7 +153,7 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const scene = shownScene(model);
   if (scene !== null) return [sceneSummary(scene, size.columns, paint)];
   const { reasons, quorum } = view.report;
-  const isKnown = view.health !== "connecting" && narration?.isSimulated !== true;
+  const isKnown = view.health !== "connecting";
   if (isKnown && reasons.length > 0) {
     const text = truncate(` ${printable(hint(reasons.join("; ")))}`, size.columns);
     return [paint.tone("warning", text)];

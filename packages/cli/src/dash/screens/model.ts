@@ -1,7 +1,6 @@
 import type { Moment } from "../live/moment.ts";
-import type { Caption } from "../narration/guide.ts";
+import type { Caption } from "../story/caption.ts";
 import type { Lookups } from "../controls/lookups.ts";
-import type { Narration } from "../narration/narration.ts";
 import type { NodeRow } from "../../dash-state/select.ts";
 import type { Situation } from "../controls/cluster-actions.ts";
 
@@ -10,9 +9,8 @@ export interface ScreenModel extends Situation {
   readonly lookups: Lookups;
   /** Only for a slow cluster that is shown live. */
   readonly moment?: Moment | null;
-  /** Only in the tour. */
+  /** Only above a cluster that the tour or a story has handed over. */
   readonly caption?: Caption | null;
-  readonly narration: Pick<Narration, "passages" | "prompt" | "isSimulated"> | null;
   /** Position of the displayed moment among the past ones, such as "12/40". */
   readonly position: string;
   readonly clusterName: string;

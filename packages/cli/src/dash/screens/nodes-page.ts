@@ -1,17 +1,16 @@
 import type { FeedLine } from "../../dash-state/event-feed.ts";
-import { passageLines } from "../narration/audience.ts";
 import { diagramLines } from "../diagram/draw.ts";
 import { liveScene } from "../diagram/live-scene.ts";
 import { loadRefused } from "../controls/load-key.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { graphGrid, highestOf } from "../widgets/graph.ts";
 import { latestEntries } from "../widgets/latest-entries.ts";
-import { beside, FRAME_ROWS, note, panel } from "../widgets/layout.ts";
+import { beside, FRAME_ROWS, panel } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
 import { legendFooter } from "../log-grid/legend.ts";
 import { logPanel } from "../widgets/log-panel.ts";
 import { nodeTable, type TableRows } from "../widgets/node-table.ts";
-import type { Paint, Tone } from "../text/paint.ts";
+import type { Paint } from "../text/paint.ts";
 import {
   commitGraph,
   hasLoad,
@@ -31,7 +30,6 @@ const TABLE_ROWS = FRAME_ROWS + 1;
 /** The smallest useful panels. */
 const EVENTS_MIN_ROWS = FRAME_ROWS + 2;
 const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
-const STORY_MIN_ROWS = FRAME_ROWS + 6;
 
 /** From this size, the diagram has the table and the graphs beside it, and the logs below. */
 const ROOMY: ScreenSize = { columns: 110, rows: 26 };
@@ -41,8 +39,6 @@ const SNUG = { columns: 80, tableColumns: 48, diagramRows: 12 } as const;
 
 /** From this height, a narrow screen gives the diagram its whole width, above the table. */
 const TALL = { rows: 33, diagramRowsMax: 22 } as const;
-
-const STORY_TONES: Readonly<Record<string, Tone>> = { title: "bold", check: "good", quote: "dim" };
 
 /** The first page: the diagram, nodes, logs, traffic and events, as far as they fit. */
 export function nodesPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
@@ -61,36 +57,26 @@ function roomyTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly 
   const left = Math.min(size.columns - 62, Math.round(size.columns * 0.48));
   const right = size.columns - left;
   const table = tablePanel(model, all, { columns: right, hasLog: false }, paint);
-  const isStory = model.narration !== null;
-  // A story needs the height, and its logs are short enough to go beside the diagram.
-  const logs = logPanel(
-    model.view,
-    { ...all, hasCommands: model.hasKeys },
-    isStory ? right : size.columns,
-    paint,
+  const logs = logPanel(model.view, { ...all, hasCommands: model.hasKeys }, size.columns, paint);
+  const rows = Math.min(
+    Math.round(size.rows * 0.56),
+    size.rows - logs.length - EVENTS_MIN_ROWS - 1,
   );
-  const rows = isStory
-    ? Math.max(table.length + logs.length, Math.round(size.rows * 0.5))
-    : Math.min(Math.round(size.rows * 0.56), size.rows - logs.length - EVENTS_MIN_ROWS - 1);
-  if (rows < table.length || (isStory && size.rows - rows < STORY_MIN_ROWS)) return null;
+  if (rows < table.length) return null;
   const diagram = diagramPanel(model, { columns: left, rows }, paint);
   if (diagram === null) return null;
-  const above = isStory ? [...table, ...logs] : table;
-  const rest = { columns: right, rows: rows - above.length };
+  const rest = { columns: right, rows: rows - table.length };
   const activity = activityPanels(model, rest, paint);
   const column =
     activity.length > 0
-      ? [...above, ...activity]
-      : [
-          ...tablePanel(model, all, { columns: right, hasLog: false, spare: rest.rows }, paint),
-          ...(isStory ? logs : []),
-        ];
-  return [...beside(diagram, column), ...(isStory ? [] : logs)];
+      ? [...table, ...activity]
+      : tablePanel(model, all, { columns: right, hasLog: false, spare: rest.rows }, paint);
+  return [...beside(diagram, column), ...logs];
 }
 
-/** The diagram above the table and the traffic. Null if the screen is too low, or tells a story. */
+/** The diagram above the table and the traffic. Null if the screen is too low. */
 function tallTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
-  if (size.rows < TALL.rows || model.narration !== null || !model.hasKeys) return null;
+  if (size.rows < TALL.rows || !model.hasKeys) return null;
   const rows = Math.min(TALL.diagramRowsMax, Math.round(size.rows * 0.46));
   const diagram = diagramPanel(model, { ...size, rows }, paint);
   if (diagram === null) return null;
@@ -98,11 +84,11 @@ function tallTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly s
 }
 
 /**
- * A small diagram beside the table and the traffic. Null if it does not fit, or if a story or a
+ * A small diagram beside the table and the traffic. Null if it does not fit, or if a
  * frame that is printed as text needs the whole table.
  */
 function snugTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
-  if (size.columns < SNUG.columns || model.narration !== null || !model.hasKeys) return null;
+  if (size.columns < SNUG.columns || !model.hasKeys) return null;
   const left = Math.min(size.columns - SNUG.tableColumns, Math.round(size.columns * 0.42));
   const columns = size.columns - left;
   const all = tableRows(model, Infinity);
@@ -128,7 +114,6 @@ function stackedTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonl
   const table = tablePanel(model, shown, { columns, hasLog: true }, paint);
   const free = size.rows - table.length;
   const rows = Math.min(8, Math.floor(free * 0.42));
-  if (model.narration !== null) return table;
   return [...table, ...activityPanels(model, { columns, rows }, paint)];
 }
 
@@ -207,30 +192,15 @@ function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): read
   return graphGrid(lines, size, paint);
 }
 
-/** The latest events below the leadership timeline. A lab story replaces them. */
+/** The latest events below the leadership timeline. */
 export function feedPanel(
-  { view, narration, ui }: ScreenModel,
+  { view }: ScreenModel,
   size: ScreenSize,
   paint: Paint,
 ): readonly string[] {
-  if (narration === null) {
-    const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
-    return panel({ title: "Events", footer }, size, paint, (inner) =>
-      eventLines(
-        withElection(digestOf(view.feed), view.report.leader?.id, inner.rows),
-        inner,
-        paint,
-      ),
-    );
-  }
-  const rows = size.rows - FRAME_ROWS;
-  const lines = narration.passages.slice(0, ui.anchor ?? Infinity).flatMap((passage) => {
-    const tone = STORY_TONES[passage.kind] ?? "plain";
-    return passageLines(passage, size.columns - 4).map((text) => ({ text, tone }) as const);
-  });
-  const title = lines.length > rows || ui.anchor !== null ? "Story (↑↓ scroll)" : "Story";
-  return panel({ title, caption: narration.prompt }, size, paint, ({ columns }) =>
-    lines.slice(-rows).map(({ text, tone }) => paint.tone(tone, note(text, columns))),
+  const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
+  return panel({ title: "Events", footer }, size, paint, (inner) =>
+    eventLines(withElection(digestOf(view.feed), view.report.leader?.id, inner.rows), inner, paint),
   );
 }
 

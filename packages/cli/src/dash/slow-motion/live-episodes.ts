@@ -23,8 +23,6 @@ const LATEST: Extent = { start: FROM_LATEST, pagesMax: 12 };
 
 export interface LiveEpisodesOptions extends TraceAccess {
   readonly cluster: () => ClusterState;
-  /** The lab narrates some scenes from the simulator, which the dashboard does not show. */
-  readonly isLab: boolean;
   /** Updates `cluster` from the local processes, which tell why a node is down. */
   readonly refreshLocal?: () => Promise<void>;
 }
@@ -161,13 +159,12 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   #whyNone({ records, problems }: Traces, what: string): string {
-    const lab = this.#options.isLab ? " A story's simulated scenes have no traces." : "";
     if (records.length > 0) {
-      return `The nodes' traces do not show ${what}: they hold only the recent past.${lab}`;
+      return `The nodes' traces do not show ${what}: they hold only the recent past.`;
     }
     const [first] = problems;
     const example = first === undefined ? "" : ` (${first[0]}: ${first[1]})`;
-    return `No node's trace can be read${example}.${lab}`;
+    return `No node's trace can be read${example}.`;
   }
 }
 

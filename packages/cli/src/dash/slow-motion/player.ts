@@ -4,27 +4,13 @@ import type { PlaybackAction, ViewAction } from "../controls/keymap.ts";
 import { type Screen, TABS, type UiState } from "../controls/ui-state.ts";
 import {
   advance,
-  changeSpeed,
+  movePlayback,
   type Playback,
   startPlayback,
-  stepBy,
   toggleFolding,
-  togglePause,
 } from "../controls/playback.ts";
 
 const READING = { severity: "info", text: "reading the nodes' traces …" } as const;
-
-const STEPS: Readonly<Record<string, number>> = {
-  left: -1,
-  up: -1,
-  k: -1,
-  "shift+left": -10,
-  "shift+right": 10,
-  pageup: -10,
-  pagedown: 10,
-  home: -Infinity,
-  end: Infinity,
-};
 
 /** Loads episodes for slow motion and the sequence page, and moves the one that is playing. */
 export class Player {
@@ -162,15 +148,13 @@ export function controlPlayback(
 ): Partial<UiState> {
   switch (action) {
     case "pausePlayback":
-      return { playback: togglePause(playback), message: null };
     case "stepPlayback":
-      return { playback: stepBy(playback, STEPS[key] ?? 1), message: null };
+    case "restartPlayback":
+      return { playback: movePlayback(action, key, playback), message: null };
     case "playbackSpeed":
-      return { playback: changeSpeed(playback, key === "-" ? -1 : 1) };
+      return { playback: movePlayback(action, key, playback) };
     case "unfoldPlayback":
       return { playback: toggleFolding(playback), message: null };
-    case "restartPlayback":
-      return { playback: startPlayback(playback.episode, playback.speed), message: null };
     case "showSequence":
       return { mode: "browse", page: "sequence", anchor: null, message: null };
     case "leavePlayback": {

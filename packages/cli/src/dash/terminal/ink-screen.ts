@@ -8,9 +8,9 @@ import {
   useRef,
   useSyncExternalStore,
 } from "react";
-import type { Dashboard } from "../controller/dashboard.ts";
+import type { Interactive } from "./interactive.ts";
 import { MOUSE_OFF, MOUSE_ON, mouseTargets } from "../controls/mouse.ts";
-import { type DrawingStyle, frameLines } from "../screens/frame.ts";
+import type { DrawingStyle } from "../screens/frame.ts";
 import { repaint, type Screen } from "./repaint.ts";
 
 const HIDE_CURSOR = "\u001B[?25l";
@@ -21,7 +21,7 @@ const PROCESS_GROUP = 0;
 
 /** A terminal, and how to draw on it. */
 export interface InkScreenOptions {
-  readonly dashboard: Dashboard;
+  readonly content: Interactive;
   readonly style: DrawingStyle;
   readonly framesPerSecond: number;
   readonly hasKeys: boolean;
@@ -29,7 +29,7 @@ export interface InkScreenOptions {
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
   readonly stderr: NodeJS.WriteStream;
-  /** Resolves when the dashboard should exit. */
+  /** Resolves when the screen should close. */
   readonly ended: Promise<void>;
   readonly onFrame: (frame: number) => void;
 }
@@ -40,9 +40,9 @@ export interface InkScreenOptions {
  * @throws any error that a component throws.
  */
 export async function drawWithInk(options: InkScreenOptions): Promise<void> {
-  const { dashboard, hasMouse, stdin, stdout, stderr } = options;
+  const { content, hasMouse, stdin, stdout, stderr } = options;
   const scheduler = new FrameScheduler(options.framesPerSecond);
-  const stopListening = dashboard.onChange(() => scheduler.request());
+  const stopListening = content.onChange(() => scheduler.request());
   const app = createElement(App, { ...options, scheduler });
   const screen = render(app, {
     stdin,
@@ -80,13 +80,13 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
 function App(
   props: InkScreenOptions & { readonly scheduler: FrameScheduler },
 ): ReactElement | null {
-  const { dashboard, scheduler, style, hasKeys, hasMouse, onFrame } = props;
+  const { content, scheduler, style, hasKeys, hasMouse, onFrame } = props;
   useSyncExternalStore(scheduler.subscribe, scheduler.frame);
   const size = useWindowSize();
   const frames = useRef(0);
   frames.current += 1;
   onFrame(frames.current);
-  const lines = frameLines(dashboard.model(), size, style);
+  const lines = content.lines(size, style);
   const { stdout } = useStdout();
   const shown = useRef<Screen | null>(null);
   useLayoutEffect(() => {
@@ -108,32 +108,32 @@ function App(
     scheduler.request();
   }, [scheduler]);
   const suspend = useJobControl(hasMouse, repaintAll);
-  return hasKeys ? createElement(Keys, { dashboard, lines, suspend }) : null;
+  return hasKeys ? createElement(Keys, { content, lines, suspend }) : null;
 }
 
 /** Listens to the keyboard; only mounted on a terminal, where raw mode works. */
 function Keys({
-  dashboard,
+  content,
   lines,
   suspend,
 }: {
-  readonly dashboard: Dashboard;
+  readonly content: Interactive;
   readonly lines: readonly string[];
   readonly suspend: () => void;
 }): null {
   const { stdin } = useStdin();
   const drawn = useRef(lines);
   drawn.current = lines;
-  useInput((input, key) => (key.ctrl && input === "z" ? suspend() : dashboard.press(input, key)));
-  usePaste((text) => dashboard.paste(text));
+  useInput((input, key) => (key.ctrl && input === "z" ? suspend() : content.press(input, key)));
+  usePaste((text) => content.paste?.(text));
   useEffect(() => {
     // Ink ignores mouse reports, but this listener receives the same input.
     const onData = (data: string | Buffer): void => {
-      for (const at of mouseTargets(data.toString(), drawn.current)) dashboard.point(at);
+      for (const at of mouseTargets(data.toString(), drawn.current)) content.point?.(at);
     };
     stdin.on("data", onData);
     return () => void stdin.off("data", onData);
-  }, [stdin, dashboard]);
+  }, [stdin, content]);
   return null;
 }
 

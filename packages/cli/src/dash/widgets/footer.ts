@@ -66,8 +66,6 @@ function wordOf({ action, footer }: Binding, { selected, ui, permissions }: Situ
       return state === "stopped" ? "start" : "restart";
     case "pauseOrResume":
       return state === "paused" ? "resume" : "pause";
-    case "inspect":
-      return permissions.isGuided === true && ui.page === "nodes" ? "continue" : usual;
     case "freeze":
       if (permissions.isReplay === true) return ui.isPlaying ? "pause" : "play";
       return ui.frozen === null ? "freeze" : "live";

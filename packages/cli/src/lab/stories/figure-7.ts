@@ -15,6 +15,7 @@ const FOLLOWERS_OF_7 = [
 
 export const figure7: Story = {
   name: "figure-7",
+  question: "How does a new leader repair logs that differ?",
   title: "a new leader repairs six divergent logs",
   rule: "Each AppendEntries carries the index and term of the preceding entry, and a follower that lacks that entry rejects it. The leader backs up until the logs match, then overwrites the rest of the follower's log. A leader only ever appends to its own log.",
   read: "Raft §5.3 and Figure 7",
@@ -26,11 +27,21 @@ export const figure7: Story = {
     stage.say(
       "Seven nodes start with logs left behind by a series of crashes. Each entry shows only the term in which a leader created it (each election starts a new term). Compared with n1, n2 and n3 are missing entries, n4 and n5 have extra entries, and n6 and n7 have both problems.",
     );
+    await stage.caption(
+      "Crashes have left these seven logs, as in the paper's Figure 7. Each entry shows its term. Compared with n1, n2 and n3 lack entries, n4 and n5 have extra ones, and n6 and n7 have both problems.",
+    );
     await stage.show();
     stage.say(
       "n1 requests votes. n4 and n5 refuse because their logs are more up to date, but 4 votes of 7 are enough.",
     );
     stage.explain(UP_TO_DATE);
+    await stage.caption(
+      "n1 asks for votes. n4 and n5 refuse, because their logs are more up to date: a later last term, or the same one and more entries. But 4 votes of 7 are enough.",
+      {
+        onceElected:
+          "Each AppendEntries names the entry before the new ones. A follower that lacks it rejects the message, and n1 steps back (nextIndex) until the logs match. From there, n1's entries overwrite the follower's.",
+      },
+    );
     await winElection(stage, "n1");
     stage.say(
       "For each follower, n1 finds the last entry on which their logs agree. Whatever the follower has after that was never committed: a committed entry is on a majority, so n1 could not have won without it. The followers delete those entries:",

@@ -48,16 +48,30 @@ async function playAToC(stage: Stage): Promise<void> {
   stage.say(
     "(a) n1 to n5 are the paper's S1 to S5. n1 was the leader in term 2 (each election starts a new term), and has replicated entry 2 only to n2.",
   );
+  await stage.caption(
+    "(a) n1 to n5 are S1 to S5 of the paper's Figure 8. Each entry shows its term. n1 led term 2, and has copied its entry 2 only to n2. Watch index 2.",
+  );
   await showLogs(stage);
   stage.say(
     "(b) n1 crashes. n5 is elected with the votes of n3, n4 and itself. It appends a different entry 2, which reaches no other node.",
   );
+  await stage.caption("(b) n1 crashes. n5 wins term 3 with the votes of n3, n4 and itself.", {
+    onceElected:
+      "(b) n5 appends a different entry 2, of term 3. Its messages are lost, so no other node gets that entry.",
+  });
   await reachB(stage);
   await stage.quote("n5", "electionWon");
   await showLogs(stage);
   stage.check("only n5 has an entry 2 from term 3", holdersOf(stage, 3) === "n5");
   stage.say(
     "(c) n5 crashes. n1 restarts, is elected, and appends entry 3. It continues to replicate entry 2, which reaches n3.",
+  );
+  await stage.caption(
+    "(c) n5 crashes, and n1 restarts. It cannot win term 3, in which n3 and n4 have already voted, but it wins term 4.",
+    {
+      onceElected:
+        "(c) n1 appends entry 3, whose copies are lost. But its old entry 2 reaches n3, and so is on a majority. n1 still must not commit it, because it is from an earlier term.",
+    },
   );
   await reachC(stage);
   await stage.quote("n1", "electionWon");
@@ -73,6 +87,13 @@ async function playD(stage: Stage): Promise<void> {
     "(d) Here is why. n1 crashes and n5 restarts. Its last entry has a higher term than that of any other running node, so they vote for it.",
   );
   stage.explain(UP_TO_DATE);
+  await stage.caption(
+    "(d) Here is why. n1 crashes, and n5 restarts. It is too late for term 4, but it wins term 5: its last entry, of term 3, is newer than that of any running node.",
+    {
+      onceElected:
+        "(d) n5 overwrites entry 2 with its own, although a majority had it. Had n1 committed that entry, a committed entry would now be lost.",
+    },
+  );
   await stage.kill("n1");
   await stage.start("n5");
   await stage.elect("n5");
@@ -92,17 +113,23 @@ async function playE(stage: Stage): Promise<void> {
   await reachA(stage);
   await reachB(stage);
   const release = await reachC(stage);
+  await stage.caption(
+    "(e) We go back to the end of (c). This time entry 3, of n1's own term, reaches a majority. n1 commits it, and entry 2 with it.",
+  );
   await release();
   await stage.untilCaughtUp("n1", ["n1", "n2", "n3"]);
   stage.check(
     "entry 2 from term 2 is committed together with entry 3",
     holdersOf(stage, 2) === "n1 n2 n3" && stage.node("n1").commitIndex >= 3,
   );
+  await stage.caption(
+    "(e) Again n1 crashes and n5 restarts. But now n2 and n3 have an entry of term 4, and refuse their votes. Only a node that has n1's entry 2 can win.",
+  );
   await stage.kill("n1");
   await stage.start("n5");
-  await stage.letCampaign("n5");
+  await stage.campaign("n5");
   for (const id of ["n2", "n3"]) {
-    await stage.untilReported(id, "voteRefused", "refused n5 a pre-vote for term 5: its log ends");
+    await stage.untilReported(id, "voteRefused", "term 5: its log ends");
   }
   await stage.gate("n5", { message: "PreVote" });
   await stage.refresh();
@@ -114,7 +141,14 @@ async function playE(stage: Stage): Promise<void> {
 }
 
 async function playWithoutRule(stage: Stage): Promise<void> {
-  const [counted, lost] = await stage.simulate("figure-8", "without-rule");
+  const [counted, lost] = await stage.simulate({
+    name: "figure-8",
+    rule: "without-rule",
+    captions: [
+      "We repeat (c) on simulated nodes WITHOUT the rule: they commit any entry that a majority has. n1 is elected, counts three copies of entry 2, and commits it.",
+      "n1 crashes, and n5 wins as in (d). It overwrites entry 2, which n1 has committed: a write that was acknowledged is lost.",
+    ],
+  });
   stage.say(
     "Now we repeat (c) on simulated nodes that commit ANY entry stored on a majority. n1 counts three replicas and commits entry 2:",
   );
@@ -129,6 +163,7 @@ async function playWithoutRule(stage: Stage): Promise<void> {
 
 export const figure8: Story = {
   name: "figure-8",
+  question: "Is an entry safe as soon as a majority has it?",
   title: "an entry on a majority can still be overwritten",
   rule: "A leader commits by counting replicas only for entries of its own term. Entries from earlier terms are committed indirectly, when a later entry commits.",
   read: "Raft §5.4.2 and Figure 8",

@@ -1,3 +1,4 @@
+import type { Chapter } from "../../dash/story/course-menu.ts";
 import type { Story } from "../stage.ts";
 import { outdatedCandidate, slowLink, splitVote } from "./elections.ts";
 import { figure7 } from "./figure-7.ts";
@@ -9,7 +10,7 @@ import { learner, naiveChange, removedServer, removeLeader } from "./members.ts"
 import { evenCluster, minority, splitBrain, staleRead } from "./partitions.ts";
 import { compaction, farBehind } from "./snapshots.ts";
 
-/** In teaching order: later stories build on earlier ones. */
+/** In the order of `lab list` and `lab run --all`. */
 export const STORIES: readonly Story[] = [
   splitVote,
   ...LEADER_CRASHES,
@@ -30,4 +31,26 @@ export const STORIES: readonly Story[] = [
   removeLeader,
   removedServer,
   lostQuorum,
+];
+
+/** The same stories in teaching order: later ones build on earlier ones. */
+export const COURSE: readonly Chapter<Story>[] = [
+  { title: "Elections", stories: [splitVote, evenCluster, slowLink] },
+  { title: "Replication", stories: [figure7, splitBrain] },
+  { title: "The leader crashes during a write", stories: LEADER_CRASHES },
+  { title: "Safety", stories: [outdatedCandidate, figure8] },
+  { title: "Snapshots", stories: [compaction, farBehind] },
+  {
+    title: "Membership",
+    stories: [
+      naiveChange,
+      jointConsensus,
+      ...CHANGE_CRASHES,
+      learner,
+      removeLeader,
+      removedServer,
+      lostQuorum,
+    ],
+  },
+  { title: "Clients", stories: [staleRead, minority] },
 ];

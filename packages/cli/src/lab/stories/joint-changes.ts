@@ -31,10 +31,14 @@ interface Change {
 
 async function prepareChange(stage: Stage): Promise<Change> {
   const client = await startIdleCluster(stage, { voters: 3, spares: 1 });
+  await stage.skip();
   await client.changeMembers(adding(stage, "n4", true));
   await stage.untilCaughtUp("n1");
   stage.say(
     `n4 has joined as a learner, a member without a vote (entry ${stage.node("n1").lastLogIndex}). It will replace n3, changing the voters from {${OLD}} to {${NEW}}. This takes two entries. The first is the joint configuration, "old+new", in which elections and commits need a majority of both sets. The second is the new configuration alone.`,
+  );
+  await stage.caption(
+    `n4 has joined without a vote, to replace n3. The voters change from C_old {${OLD}} to C_new {${NEW}} in two entries: first C_old,new, under which a decision needs a majority of both, and then C_new.`,
   );
   const change = {
     kind: "replace",
@@ -51,17 +55,24 @@ async function prepareChange(stage: Stage): Promise<Change> {
 
 export const jointConsensus: Story = {
   name: "joint-consensus",
+  question: "How do the members change while writes go on?",
   title: "membership changes while the cluster serves writes",
   rule: `A node uses the latest configuration in its log, committed or not. Under old+new, neither the old voters nor the new can decide alone. ${OTHERWISE}`,
   read: "Raft §6 and Figure 11",
   async play(stage) {
     const { client, index, ask } = await prepareChange(stage);
     stage.say(`We let old+new (entry ${index}) reach only n4. Meanwhile, a client writes x=2.`);
+    await stage.caption(
+      "n1 appends C_old,new, and we let it reach only n4. A configuration counts as soon as it is in a log. n1 and n4 are a majority of C_new, but not of C_old, so it is not committed.",
+    );
     const opens = await Promise.all(
       ["n2", "n3"].map((peer) => stage.gate("n1", { message: "AppendEntries", peer, index })),
     );
     const changed = ask();
     await untilStored(stage, index, "n1", "n4");
+    await stage.caption(
+      "The cluster accepts writes during the change. But x=2 also needs both majorities, so it waits.",
+    );
     const written = outcomeOf(client.put("x", "2", LONG_TIMEOUT));
     await untilStored(stage, index + 1, "n1", "n4");
     await stage.quote("n4", "membersChanged", " to ");
@@ -74,6 +85,9 @@ export const jointConsensus: Story = {
     await stage.show();
     stage.say(
       "Now n2 and n3 receive the entries too. n1 commits old+new, and then the new configuration.",
+    );
+    await stage.caption(
+      "Now the entries reach n2 and n3 too. With both majorities, n1 commits them, and appends C_new. Once a majority of C_new has that, the change is done, and n3 retires.",
     );
     for (const open of opens) await open();
     await untilVoters(stage, "n1", NEW);
@@ -90,6 +104,9 @@ export const jointConsensus: Story = {
 /** A point in the membership change at which the leader crashes. */
 interface Crash {
   readonly when: string;
+  readonly question: string;
+  /** Explains the printed logs. */
+  readonly note?: string;
   readonly why: string;
   readonly voters: string;
   die(stage: Stage, change: Change): Promise<void>;
@@ -109,23 +126,28 @@ async function crashBeforeReplicating(
 const CRASHES: readonly Crash[] = [
   {
     when: "before it logs a membership change",
+    question: "What if the leader dies before it logs the change?",
     why: "The change is in no log, so the old voters elect a leader on their own. The change must be requested again.",
     voters: OLD,
     async die(stage, { ask }) {
       await stage.gate("n1", { action: "crash", direction: "from", message: "ChangeMembers" });
+      await stage.showRequest("n1", "replace n3");
       void ask();
       await untilCrashed(stage, "n1");
     },
   },
   {
     when: "with old+new only in its own log",
+    question: "What if only the dead leader has C_old,new?",
     why: "The other nodes never received old+new, so the old voters elect a leader on their own. n1's entry will be overwritten.",
     voters: OLD,
     die: (stage, { index, ask }) => crashBeforeReplicating(stage, index, ask),
   },
   {
     when: "after replicating old+new, before announcing its commit",
-    why: "n1's row shows its state just before the crash. Only a node that has old+new can win, and it needs 2 of the 3 old voters and 2 of the 3 new. The winner then appends the new configuration itself.",
+    question: "What if the leader dies once every node has C_old,new?",
+    note: "n1's row shows its state just before the crash. ",
+    why: "Only a node that has old+new can win, and it needs 2 of the 3 old voters and 2 of the 3 new. The winner then appends the new configuration itself.",
     voters: NEW,
     async die(stage, { index, ask }) {
       await stage.gate("n1", { action: "crash", message: "AppendEntries", index: index + 1 });
@@ -137,6 +159,9 @@ const CRASHES: readonly Crash[] = [
       });
       void ask();
       await untilStored(stage, index, ...stage.daemons.ids);
+      await stage.caption(
+        "Every node has C_old,new. We now let the replies reach n1, which crashes just before it can announce the commit. Its row shows its state before those replies.",
+      );
       // n1 may crash before it confirms that the gate is open.
       await outcomeOf(open());
       await untilCrashed(stage, "n1");
@@ -144,12 +169,14 @@ const CRASHES: readonly Crash[] = [
   },
   {
     when: "with the new configuration only in its own log",
+    question: "What if only the dead leader has C_new?",
     why: "The other nodes are still in old+new, so a candidate needs 2 of the 3 old voters and 2 of the 3 new. The winner appends the new configuration again. n1's last entry was never committed, and will be overwritten.",
     voters: NEW,
     die: (stage, { index, ask }) => crashBeforeReplicating(stage, index + 1, ask),
   },
   {
     when: "after the new configuration commits",
+    question: "What if the leader dies after C_new is committed?",
     why: "The change is complete: the new voters elect a leader on their own, and n3 has no vote.",
     voters: NEW,
     async die(stage, { ask }) {
@@ -160,19 +187,31 @@ const CRASHES: readonly Crash[] = [
   },
 ];
 
+/** The live view names configurations as the paper does. */
+function inPaperTerms(text: string): string {
+  return text.replaceAll("old+new", "C_old,new").replaceAll("the new configuration", "C_new");
+}
+
 export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
   name: `change-crash-${at + 1}`,
   title: `the leader crashes ${crash.when}`,
+  question: crash.question,
   rule: `The log records how far a membership change has got. A new leader without old+new keeps the old configuration, and one with old+new completes the change. Once the new configuration commits, only its voters elect leaders. So the old and the new voters can never both decide alone. ${OTHERWISE}`,
   read: "Raft §6 and Figure 11",
   async play(stage) {
-    await crash.die(stage, await prepareChange(stage));
+    const change = await prepareChange(stage);
+    await stage.caption(inPaperTerms(`We ask n1 for the change. It crashes ${crash.when}.`));
+    await crash.die(stage, change);
     stage.say(`n1 crashes ${crash.when}.`);
     await stage.show();
-    stage.say(crash.why);
+    stage.say((crash.note ?? "") + crash.why);
+    await stage.caption(inPaperTerms(crash.why));
     await winElection(stage, "n2");
     await stage.untilCaughtUp("n2");
     stage.say("n1 restarts and follows n2.");
+    await stage.caption(
+      "n1 restarts and follows n2. With n2's log, it also takes n2's configuration.",
+    );
     await stage.start("n1");
     await stage.untilCaughtUp("n2");
     await stage.show();

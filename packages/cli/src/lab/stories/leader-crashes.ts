@@ -17,6 +17,8 @@ import {
 
 /** A point in the processing of the write x=2 at which the leader crashes. */
 interface Crash extends Omit<Story, "name" | "play"> {
+  /** Tells the viewer how far the write will get. */
+  readonly caption: string;
   readonly voters: number;
   /** Whether the crashed leader's entry survives. */
   readonly isKept: boolean;
@@ -30,12 +32,15 @@ const EXACTLY_ONCE =
 const CRASHES: readonly Crash[] = [
   {
     title: "the leader crashes before it receives a write",
+    question: "What if the leader dies before it handles a write?",
     rule: `A write takes effect only once it is committed; until then it can be lost. A client that gets no reply therefore retries with the next leader, which is safe however far the first attempt got. ${EXACTLY_ONCE}`,
     read: "Raft §8",
+    caption: "A client sends x=2. n1 crashes just before it handles the request.",
     voters: 3,
     isKept: false,
     async die(stage, _index, write) {
       await stage.gate("n1", { action: "crash", direction: "from", message: "Put" });
+      await stage.showRequest("n1", "x=2");
       write();
       await untilCrashed(stage, "n1");
       stage.say("The client sends x=2. n1 crashes just before it handles the request.");
@@ -47,8 +52,11 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader crashes with a write only in its own log",
+    question: "What if only the dead leader has the write?",
     rule: "A write is acknowledged only after a majority has stored it, because until then it can be lost with the leader. An uncommitted entry is overwritten if it conflicts with the next leader's log. That is harmless: no client was told that it succeeded.",
     read: "Raft §5.3",
+    caption:
+      "A client sends x=2. n1 stores it, but its messages to the followers are lost. Then it crashes.",
     voters: 3,
     isKept: false,
     async die(stage, index, write) {
@@ -64,8 +72,11 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader crashes with a write replicated but not committed",
+    question: "What if every node has the write, but it is uncommitted?",
     rule: `A new leader keeps its whole log, because it cannot know which entries its predecessor committed. But it must not commit an entry from an earlier term by counting replicas: in general, a node whose last entry has a higher term could still win and overwrite it (see the story figure-8). So the leader appends a no-op. Once a majority has stored the no-op, no node without it can win, so it commits, and every earlier entry with it. ${EXACTLY_ONCE}`,
     read: "Raft §5.4.2 and §8",
+    caption:
+      "A client sends x=2. Every node stores it, but the followers' replies are lost, so n1 cannot commit it. Then n1 crashes.",
     voters: 3,
     isKept: true,
     async die(stage, index, write) {
@@ -84,8 +95,11 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader crashes with a write on only some followers",
+    question: "What if only some followers have the write?",
     rule: `A node votes only for a candidate whose log is at least as up to date as its own. Here every majority includes a node that has the entry, so only a candidate that has it can win. ${EXACTLY_ONCE}`,
     read: "Raft §5.4.1",
+    caption:
+      "A client sends x=2. It reaches n2 and n3, but not n4 or n5. n1 crashes before any reply reaches it, so nothing is committed.",
     voters: 5,
     isKept: true,
     async die(stage, index, write) {
@@ -104,8 +118,11 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader crashes before it announces a commit",
+    question: "What if only the dead leader knew of the commit?",
     rule: `A leader commits an entry of its own term once a majority has stored it. Every later leader has that entry, even if it never learned of the commit: it needs votes from a majority, and at least one of those voters has the entry and rejects any candidate without it. ${EXACTLY_ONCE}`,
     read: "Raft §5.4.3",
+    caption:
+      "A client sends x=2. Every node stores it, and n1 commits it. But n1 crashes before that news reaches the followers or the client.",
     voters: 3,
     isKept: true,
     async die(stage, index, write) {
@@ -126,8 +143,11 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader crashes just before it replies to the client",
+    question: "If the reply is lost, does the retry write twice?",
     rule: EXACTLY_ONCE,
     read: "Raft §8, and §6.3 of the dissertation",
+    caption:
+      "A client sends x=2. Every node stores, commits and applies it. But n1 crashes before its reply reaches the client.",
     voters: 3,
     isKept: true,
     async die(stage, index, write) {
@@ -149,6 +169,7 @@ async function play(stage: Stage, crash: Crash): Promise<void> {
   const index = await nextIndex(stage);
   const term = stage.node("n1").currentTerm;
   let result = "nothing";
+  await stage.caption(crash.caption);
   await crash.die(
     stage,
     index,
@@ -163,11 +184,24 @@ async function play(stage: Stage, crash: Crash): Promise<void> {
   stage.say(
     "n2 stops receiving heartbeats and starts an election. Once it is leader, the client retries x=2 there.",
   );
+  await stage.caption(
+    `n2 times out, and asks for votes. Its log ${crash.isKept ? "has" : "lacks"} x=2, and no running node has a newer one. The client is still waiting.`,
+    {
+      onceElected: crash.isKept
+        ? "n2 keeps x=2, and commits an empty entry of its own term (a no-op), which covers all before it. The client retries x=2. The nodes know its serial number, and skip the second copy."
+        : "n2 begins its term with an empty entry (a no-op). The client retries x=2 at n2, and this time it is committed.",
+    },
+  );
   await winElection(stage, "n2");
   await stage.until("the client gets a reply", () => result !== "nothing");
   stage.check("the retry succeeds", result === "done");
   stage.say("n1 restarts and follows n2.");
   const losesEntry = !crash.isKept && holds(stage.node("n1"), "x=2");
+  await stage.caption(
+    losesEntry
+      ? "n1 restarts and follows n2. Its own x=2 was never committed, and conflicts with n2's log, so it is overwritten."
+      : "n1 restarts and follows n2, which sends it what it has missed.",
+  );
   await stage.start("n1");
   if (losesEntry) await stage.quote("n1", "entriesTruncated");
   await stage.untilCaughtUp("n2");

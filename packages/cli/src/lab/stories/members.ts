@@ -16,11 +16,19 @@ import {
 
 export const naiveChange: Story = {
   name: "naive-change",
+  question: "Why not switch to the new members in one step?",
   title: "going from three nodes to five in one step elects two leaders",
   rule: "Joint consensus: between the old configuration and the new comes a joint one, in which elections and commits need a majority of both.",
   read: "Raft §6 and Figure 10",
   async play(stage) {
-    const [switched, split] = await stage.simulate("naive-change", "without-rule");
+    const [switched, split] = await stage.simulate({
+      name: "naive-change",
+      rule: "without-rule",
+      captions: [
+        "Simulated nodes WITHOUT joint consensus. n1 leads {n1 n2 n3}, and switches to five voters with a single entry. n2 and n3 are cut off, and never receive it.",
+        "n1 restarts, and both sides hold an election. n1 gets 3 of the 5 new votes, and n2 gets 2 of the 3 old ones. Both lead the same term, and commit different entries at index 2.",
+      ],
+    });
     stage.say(
       "We start with simulated nodes WITHOUT joint consensus. n1 leads {n1 n2 n3} and switches to five voters with a single entry. n2 and n3 are partitioned and never receive it.",
     );
@@ -38,11 +46,20 @@ export const naiveChange: Story = {
       "they have committed different entries at the same index",
       termAt(n1, 2) !== termAt(n2, 2) && split.every(({ commitIndex }) => commitIndex >= 2),
     );
-    const [, guarded] = await stage.simulate("naive-change", "with-rule");
+    const [, guarded] = await stage.simulate({
+      name: "naive-change",
+      rule: "with-rule",
+      captions: [
+        "The same steps WITH joint consensus. n1's entry, C_old,new, lists both the old and the new voters. Again n2 and n3 never receive it.",
+        "n1 restarts, and both sides hold an election. But now n1 also needs 2 of the 3 old votes, so only n2 can win.",
+      ],
+    });
     stage.say(
       "Now the same steps WITH joint consensus. The entry lists both the old and the new voters, so n1 also needs 2 of the 3 old. (n1 has not heard from a leader since it restarted, so it does not know what is committed.)",
     );
     await stage.show(guarded, "simulated");
+    // The filmed scene has no clients.
+    await stage.skip();
     stage.check(
       "n2 is the only leader: n1 is not elected, so it never accepts its client's x=1",
       leadersIn(guarded) === "n2",
@@ -54,6 +71,9 @@ export const naiveChange: Story = {
     const client = await startIdleCluster(stage, { voters: 3, spares: 2 });
     for (const id of ["n4", "n5"]) {
       const voters = `${votersAt(stage, "n1")} ${id}`;
+      await stage.caption(
+        `Real nodes always use joint consensus. ${id} joins in three entries: one adds it without a vote, so that it can catch up. Then come C_old,new and C_new.`,
+      );
       await client.changeMembers(adding(stage, id, false));
       await untilVoters(stage, "n1", voters);
     }
@@ -70,6 +90,7 @@ export const naiveChange: Story = {
 
 export const learner: Story = {
   name: "learner",
+  question: "How does a new node join without holding up writes?",
   title: "a new node catches up before it votes",
   rule: "A new member catches up on the log before it gets a vote, so that commits never have to wait for it.",
   read: "§4.2.1 of the dissertation",
@@ -78,8 +99,14 @@ export const learner: Story = {
     stage.say(
       "n4 joins as a learner: a member without a vote. We block replication to it for now, so it still shows as new. Then n3 crashes, and a client writes x=2.",
     );
+    await stage.caption(
+      "n4 joins as a learner: a member without a vote. We keep all entries from it for now, as if it needed a long time to catch up.",
+    );
     const open = await stage.gate("n1", { message: "AppendEntries", peer: "n4" });
     await client.changeMembers(adding(stage, "n4", true));
+    await stage.caption(
+      "n3 crashes, and a client writes x=2. The learner does not count, so n1 and n2 are still a majority.",
+    );
     await stage.kill("n3");
     stage.check(
       "x=2 commits with 2 of 3 voters; if n4 were a voter, it would be waiting for 3 of 4",
@@ -90,9 +117,13 @@ export const learner: Story = {
     stage.say(
       "n3 restarts, n4 catches up, and we promote it. That takes three entries: the promotion request, the joint configuration (old+new), and the new configuration.",
     );
+    await stage.caption("n3 restarts, and we let n4 catch up.");
     await stage.start("n3");
     await open();
     await stage.untilCaughtUp("n1");
+    await stage.caption(
+      "Only now do we give n4 a vote. That takes three entries: the request, C_old,new and C_new.",
+    );
     await client.changeMembers({ kind: "promote", id: "n4" });
     await stage.quote("n1", "promoted");
     await untilVoters(stage, "n1", "n1 n2 n3 n4");
@@ -104,6 +135,7 @@ export const learner: Story = {
 
 export const removeLeader: Story = {
   name: "remove-leader",
+  question: "Can the leader remove itself?",
   title: "the leader removes itself",
   rule: "A leader that is not in the new configuration keeps leading until that configuration commits, and then retires. It stays to finish replicating the entry, but does not count itself toward the majority, because its copy leaves the cluster with it.",
   read: "Raft §6, and §4.2.2 of the dissertation",
@@ -112,6 +144,9 @@ export const removeLeader: Story = {
     const index = (await nextIndex(stage)) + 1;
     stage.say(
       `We remove n1. It commits the joint configuration (old+new), then appends the new configuration {n2 n3} as entry ${index}. We keep that entry from reaching n3.`,
+    );
+    await stage.caption(
+      "We remove n1. It commits C_old,new, and appends C_new {n2 n3}, which we keep from n3. n1 still leads, but no longer counts its own copy.",
     );
     const open = await stage.gate("n1", { message: "AppendEntries", peer: "n3", index });
     // It resolves only once that entry is committed.
@@ -129,6 +164,9 @@ export const removeLeader: Story = {
     stage.say(
       "n3 receives the entry. n1 commits it, and tells a fully caught-up follower to start an election immediately.",
     );
+    await stage.caption(
+      "Now C_new reaches n3. n1 commits it, tells a follower to start an election at once, and retires.",
+    );
     await stage.letCampaign("n2");
     await open();
     await stage.quote("n1", "retired");
@@ -143,14 +181,18 @@ export const removeLeader: Story = {
 
 export const removedServer: Story = {
   name: "removed-server",
+  question: "Can a removed node disturb the cluster?",
   title: "a removed node does not know that it was removed",
   rule: "A node that is hearing from a leader grants no pre-votes and ignores vote requests, except during a leadership transfer. Otherwise a removed node could keep starting higher terms, deposing the leader each time. A node retires once it learns of its removal.",
   read: "Raft §6, and §4.2.3 of the dissertation",
   async play(stage) {
-    const client = await startIdleCluster(stage, { voters: 4 });
+    const client = await startIdleCluster(stage, { voters: 4, preVotes: "shown" });
     const term = stage.node("n1").currentTerm;
     stage.say(
       "n4 is partitioned, and then removed from the cluster. It misses the two entries that remove it. It gets no heartbeats, so it keeps asking the others whether they would vote for it (a pre-vote).",
+    );
+    await stage.caption(
+      "n4 is cut off, and misses the two entries that remove it. It gets no heartbeats, so it keeps asking whether the others would vote for it: a pre-vote, which starts no new term.",
     );
     await stage.cutOff("n4");
     await stage.letCampaign("n4");
@@ -162,9 +204,13 @@ export const removedServer: Story = {
     stage.say(
       "The partition heals. No node votes for n4. n1 sends it the entries that it missed, and n4 learns that it was removed.",
     );
+    await stage.caption(
+      "The network heals. Nobody votes for n4. n1 sends it the entries that it has missed, and n4 learns that it was removed.",
+    );
     await stage.cutOff();
     await stage.quote("n4", "retired");
     stage.say("A client writes x=2.");
+    await stage.caption("n1 has led all along. A client writes x=2.");
     await client.put("x", "2");
     await stage.untilCaughtUp("n1");
     await stage.show();

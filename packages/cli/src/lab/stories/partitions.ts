@@ -20,6 +20,9 @@ async function split(stage: Stage): Promise<void> {
   stage.say(
     `The network is partitioned: {n1 n2} | {n3 n4 n5}. A client writes x=old to n1, which can store it on only 2 of 5 nodes. ${LONG_TIMEOUT_NOTE}`,
   );
+  await stage.caption(
+    "The network splits, and n1 reaches only n2. It still accepts the write x=old, but 2 of 5 copies are no majority, so it cannot commit it.",
+  );
   await stage.cutOff("n1", "n2");
   await writeWithoutCommit(stage, "old");
 }
@@ -29,7 +32,13 @@ async function electAndHeal(stage: Stage): Promise<void> {
   stage.say(
     "The other three nodes stop receiving heartbeats and elect n3. Another client writes x=new to n3.",
   );
+  await stage.caption(
+    "The other three hear no more heartbeats. They are a majority, so n3 can win an election in a new term. Nobody can tell n1.",
+  );
   await winElection(stage, "n3");
+  await stage.caption(
+    "Now there are two leaders, in different terms. Another client writes x=new to n3, which reaches 3 of 5 nodes and can commit it.",
+  );
   await stage.client("n3").put("x", "new");
   await stage.untilCaughtUp("n3", ["n4", "n5"]);
   const n1 = stage.node("n1");
@@ -46,6 +55,9 @@ async function electAndHeal(stage: Stage): Promise<void> {
   stage.say(
     "The partition heals. n1 sees the higher term and steps down, and n1 and n2 adopt n3's log.",
   );
+  await stage.caption(
+    "The network heals. n1 sees the higher term and steps down. n3's entries overwrite x=old, which was never committed or acknowledged.",
+  );
   await stage.cutOff();
   await stage.quote("n1", "steppedDown");
   await stage.quote("n1", "entriesTruncated");
@@ -60,6 +72,7 @@ async function electAndHeal(stage: Stage): Promise<void> {
 
 export const splitBrain: Story = {
   name: "split-brain",
+  question: "Can there be two leaders, and whose writes count?",
   title: "two leaders, but only one can commit",
   rule: "Committing takes a majority, and at most one side of a partition has one. Any node that sees a higher term becomes a follower.",
   read: "Raft §5.1 and §5.3",
@@ -74,6 +87,7 @@ export const splitBrain: Story = {
 
 export const tour: Story = {
   name: "tour",
+  question: "How does Raft survive failures?",
   title: "failover, split brain and log repair on a temporary five-node cluster",
   rule: splitBrain.rule,
   read: "quorate lab list shows more stories, and quorate dash lets you break your own cluster.",
@@ -101,6 +115,7 @@ export const tour: Story = {
 
 export const staleRead: Story = {
   name: "stale-read",
+  question: "Can a deposed leader answer a read with an old value?",
   title: "a deposed leader must not serve stale reads",
   rule: "Before it serves a read, a leader confirms with a majority that it is still leader. A new leader first commits its no-op, to learn which entries are committed. A follower gets the read index from its leader.",
   read: "Raft §8, and §6.4 of the dissertation",
@@ -109,14 +124,27 @@ export const staleRead: Story = {
     stage.say(
       `n1 is partitioned. The other two nodes elect n2 and commit x=2. ${LONG_TIMEOUT_NOTE}`,
     );
+    await stage.caption(
+      "First, an ordinary read. It adds nothing to the log, but the leader answers only after a majority has confirmed that it still leads.",
+      { showsReads: true },
+    );
+    await readX(stage, "n1");
+    await stage.caption(
+      "Here is why. n1 is cut off, and the other two elect n2. Nobody can tell n1.",
+    );
     await stage.cutOff("n1");
     await winElection(stage, "n2");
+    await stage.caption("n2 commits x=2. n1 still believes that it leads, and that x is 1.");
     await stage.client("n2").put("x", "2");
     await stage.untilCaughtUp("n2", ["n3"]);
     stage.check("n1 does not know that it was deposed", leadersIn(stage.nodes) === "n1 n2");
     await stage.show();
     stage.say(
       "A new client reads x from n1. Reads are linearizable by default: they must reflect every write that was acknowledged before they started.",
+    );
+    await stage.caption(
+      "A client reads x from n1. The answer 1 would be wrong. n1 asks the others to confirm that it leads, hears nothing, and so gives no value.",
+      { showsReads: true },
     );
     const read = stage
       .client("n1")
@@ -130,22 +158,33 @@ export const staleRead: Story = {
       (await readX(stage, "n1", "stale")) === "1",
     );
     stage.say("The partition heals.");
+    await stage.caption(
+      "The network heals. n1 sees the higher term, steps down, and receives x=2.",
+    );
     await stage.cutOff();
     await stage.untilCaughtUp("n2");
     await stage.show();
+    await stage.caption(
+      "The client reads from n1 again. As a follower, n1 asks the leader how far the log is committed, and answers once it has applied that much.",
+      { showsReads: true },
+    );
     stage.check("n1 now serves the read, and returns 2", (await readX(stage, "n1")) === "2");
   },
 };
 
 export const evenCluster: Story = {
   name: "even-cluster",
+  question: "Why is half of the nodes not enough to elect a leader?",
   title: "half is not a majority",
   rule: "A majority is more than half, so any two majorities share a node. If half were enough, both sides could elect a leader and commit different writes. A cluster of even size tolerates no more failures than one with a node fewer.",
   read: "quorate status --plan, for your cluster; Raft §2 and §5.2",
   async play(stage) {
-    await startIdleCluster(stage, { voters: 2 });
+    await startIdleCluster(stage, { voters: 2, preVotes: "shown" });
     stage.say(
       "The link between the two nodes fails. Both are running, and both try to become leader. Neither can distinguish a crashed peer from a broken link. Each first asks whether it would win (a pre-vote), and starts no new term unless it would.",
+    );
+    await stage.caption(
+      "The link fails, and neither node can tell that from a crash of the other. n1 gives up leading. Each asks whether it would win an election (a pre-vote), but 1 vote of 2 is no majority.",
     );
     await stage.cutOff("n1");
     await stage.letCampaign("n2");
@@ -159,6 +198,9 @@ export const evenCluster: Story = {
     );
     await stage.show();
     stage.say("The link recovers.");
+    await stage.caption(
+      "The link recovers. With both votes, n1 wins the pre-vote, and then the election.",
+    );
     await stage.gate("n2", { message: "PreVote" });
     await stage.cutOff();
     await winElection(stage, "n1");
@@ -173,17 +215,25 @@ export const evenCluster: Story = {
 
 export const minority: Story = {
   name: "minority",
+  question: "What do clients get when most nodes are down?",
   title: "a minority rejects requests to stay consistent",
   rule: "Writes and linearizable reads need a majority. An isolated node cannot know whether the others have crashed or are continuing without it.",
   read: "Raft §2 and §8",
   async play(stage) {
-    await startIdleCluster(stage, { voters: 3 });
+    await startIdleCluster(stage, { voters: 3, preVotes: "hidden" });
     stage.say("We kill n2 and n3. Only n1 is left: 1 of 3 nodes.");
+    await stage.caption(
+      "We kill n2 and n3. n1 no longer hears from a majority, and gives up leading.",
+    );
     for (const id of ["n2", "n3"]) await stage.kill(id);
     await stage.quote("n1", "steppedDown");
     await stage.refresh();
     await stage.show();
     stage.say("A client asks n1 to write x=2, and then to read x.");
+    await stage.caption(
+      "A client asks n1 to write x=2, and then to read x. n1 refuses both: for all it knows, the other two are running, and have changed x without it.",
+    );
+    await stage.showRequest("n1", "x=2");
     const client = stage.client("n1");
     stage.check(
       'the write fails as "not applied", so it is safe to retry',
@@ -198,6 +248,9 @@ export const minority: Story = {
       (await readX(stage, "n1", "stale")) === "1",
     );
     stage.say("n2 restarts, and 2 of 3 nodes are a majority.");
+    await stage.caption(
+      "n2 restarts, and 2 of 3 nodes are a majority. They elect a leader, and the client tries x=2 again.",
+    );
     await stage.start("n2");
     await winElection(stage, "n1");
     stage.check("the write x=2 now succeeds", (await outcomeOf(client.put("x", "2"))) === "done");

@@ -24,7 +24,7 @@ export async function startIdleCluster(
   leader: NodeId = "n1",
 ): Promise<QuorateClient> {
   await stage.begin(cast);
-  const first = leader === cast.longTimeoutNode ? "n2" : leader;
+  const first = leader === cast.longTimeoutNode && !stage.isPlain ? "n2" : leader;
   await stage.elect(first);
   await stage.until("the cluster is initialized", () =>
     stage.node(first).entries.some(({ kind }) => kind === "upgrade"),
@@ -39,6 +39,9 @@ export async function startIdleCluster(
   });
   stage.say(
     `The cluster has ${cast.voters} voters, so a majority is ${Math.floor(cast.voters / 2) + 1}. ${leader} is the leader in term ${stage.node(leader).currentTerm} (each election starts a new term), and a client has written x=1.`,
+  );
+  await stage.caption(
+    `${leader} leads ${cast.voters} voters, so a majority is ${Math.floor(cast.voters / 2) + 1}. A client has written x=1. Each row of boxes is a node's log, and each entry shows its term. Entries with only a number are the cluster's own bookkeeping.`,
   );
   return client;
 }
@@ -139,7 +142,10 @@ export async function loseElection(
   id: NodeId,
   voters: readonly NodeId[],
 ): Promise<void> {
-  await stage.letCampaign(id);
+  await stage.caption(
+    `${id} times out first, but its log lacks x=2. A node refuses its vote to a candidate whose log is less up to date than its own, so ${id} cannot get a majority.`,
+  );
+  await stage.campaign(id);
   stage.say(
     `${id} times out and asks the others whether they would vote for it (a pre-vote). Each compares its own last entry with that of ${id}, shown as index@term.`,
   );

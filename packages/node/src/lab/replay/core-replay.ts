@@ -4,6 +4,7 @@ import { blankBytes, type Cells, messageOf, type Row, rowsOf } from "@quorate/wi
 import type { RaftConfig, RaftCore } from "../../raft/index.ts";
 import { entriesOf, type SavedCheckpoint } from "../../trace/checkpoint.ts";
 import { TracedCore } from "../../trace/traced-core.ts";
+import { FLAWED_CORES } from "./flawed-core.ts";
 
 /** The current Raft core, restored from a checkpoint to replay the inputs that followed it. */
 export class CoreReplay {
@@ -12,11 +13,13 @@ export class CoreReplay {
   readonly #cells: Cells = [];
   #randomValues: number[] = [];
 
-  constructor(checkpoint: SavedCheckpoint) {
+  constructor(checkpoint: SavedCheckpoint & { readonly missingRule?: unknown }) {
     const { plain, beforeFirst } = checkpoint.image;
     const { config, snapshot, voteFloor } = plain;
     this.config = config;
-    this.core = new TracedCore(
+    const rule = checkpoint.missingRule;
+    const Core = rule === "commit" || rule === "joint" ? FLAWED_CORES[rule] : TracedCore;
+    this.core = new Core(
       { cells: this.#cells, atRest: () => undefined, beforeTick: () => undefined },
       config,
       { hardState: plain, snapshot, voteFloor, beforeFirst, entries: entriesOf(checkpoint) },

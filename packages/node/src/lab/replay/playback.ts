@@ -3,3 +3,4 @@ export type { DeferredEnvelope, RaftCore, Refusal, Transition } from "../../raft
 export { addWaiting, allVoters, hasQuorum, isVoter, majorityOf } from "../../raft/index.ts";
 export type { SavedCheckpoint } from "../../trace/checkpoint.ts";
 export { CoreReplay } from "./core-replay.ts";
+export type { SimulatedCue } from "./simulated-cue.ts";

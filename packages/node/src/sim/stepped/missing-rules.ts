@@ -1,33 +1,39 @@
 /*
  * Cores that each lack one safeguard, so that the lab can show its purpose. No daemon loads them.
  */
-import type { Configuration, NodeId, RaftMessage } from "@quorate/wire";
-import { type Output, quorumReached, RaftCore } from "../../raft/index.ts";
+import type { NodeId, RaftMessage } from "@quorate/wire";
+import { type ConfigurationCodec, type Output, quorumReached, RaftCore } from "../../raft/index.ts";
 
 /** Commits any entry that a majority has, regardless of its term (violates Raft §5.4.2). */
 export class WithoutCommitRule extends RaftCore {
   override receive(from: NodeId, message: RaftMessage): void {
     super.receive(from, message);
-    const { role, configuration, peers, durableIndex } = this.view();
-    if (role !== "leader") return;
-    const commitIndex = quorumReached(
-      configuration,
-      (id) => peers.find((peer) => peer.id === id)?.matchIndex ?? durableIndex,
-    );
-    const image = this.image();
-    if (commitIndex > this.commitIndex) {
-      this.load({ ...image, plain: { ...image.plain, commitIndex } });
-    }
+    commitByCounting(this);
+  }
+}
+
+export function commitByCounting(core: RaftCore): void {
+  const { role, configuration, peers, durableIndex } = core.view();
+  if (role !== "leader") return;
+  const commitIndex = quorumReached(
+    configuration,
+    (id) => peers.find((peer) => peer.id === id)?.matchIndex ?? durableIndex,
+  );
+  const image = core.image();
+  if (commitIndex > core.commitIndex) {
+    core.load({ ...image, plain: { ...image.plain, commitIndex } });
   }
 }
 
 /** Switches from the old configuration to the new one in a single entry (violates Raft §6). */
 export class WithoutJointConsensus extends RaftCore {
   constructor(...[config, recovered, random, codec]: ConstructorParameters<typeof RaftCore>) {
-    const encode = (members: Configuration): Uint8Array =>
-      codec.encode({ ...members, votersOutgoing: [] });
-    super(config, recovered, random, { ...codec, encode });
+    super(config, recovered, random, withoutJoint(codec));
   }
+}
+
+export function withoutJoint(codec: ConfigurationCodec): ConfigurationCodec {
+  return { ...codec, encode: (members) => codec.encode({ ...members, votersOutgoing: [] }) };
 }
 
 /** Increments its term at each election timeout, without a pre-vote (violates Diss. §9.6). */

@@ -23,7 +23,9 @@ export function electionNews(situation: Situation): News[] {
     const turn = situation.events.findLast(
       (one) => one.nodeId === nodeId && (isTurn(one, "candidate") || isTurn(one, "preVote")),
     );
-    const isDecided = situation.events.some((one) => isTurn(one, "won") && one.term === turn?.term);
+    const isDecided = situation.events.some(
+      (one) => isTurn(one, "won") && one.term === turn?.term && one.atMs >= turn.atMs,
+    );
     if (turn?.after.term !== after.term || isDecided) return [];
     return isTurn(turn, "candidate") &&
       typeof detail?.leaderId === "string" &&
@@ -91,6 +93,11 @@ function campaignNews(turn: LiveEvent, situation: Situation): News {
   const { nodeId, term, configuration } = turn;
   const { events } = situation;
   const isPreVote = isTurn(turn, "preVote");
+  const winner = events.find((one) => isTurn(one, "won") && one.term === term)?.nodeId;
+  if (winner !== undefined && !isPreVote) {
+    const text = `${nodeId} times out and asks for votes in term ${term}. It is too late: a majority has already given its votes of that term to ${winner}.`;
+    return { text, atMs: turn.atMs, weight: situation.leaders.length > 0 ? -12 : 0 };
+  }
   const answers = isPreVote ? preVotesFor(turn, events) : answersIn(term, events);
   const text = isPreVote ? preVoteText(turn, answers) : campaignText(turn, answers, situation);
   const atMs = Math.max(turn.atMs, answers.at(-1)?.atMs ?? -Infinity);

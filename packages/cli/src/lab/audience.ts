@@ -1,4 +1,4 @@
-import { wrapWords } from "../text/sentences.ts";
+import { wrapWords } from "../dash/text/sentences.ts";
 
 const MARKS: Readonly<Record<Passage["kind"], string>> = {
   title: "",

@@ -1,0 +1,162 @@
+/* The tour, the stories and the course on a terminal. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { runDash, runScreen, whyPlain } from "../../dash/index.ts";
+import type { Caption } from "../../dash/story/caption.ts";
+import { CourseMenu } from "../../dash/story/course-menu.ts";
+import { STORY_SCREEN_MIN, StoryPlayer } from "../../dash/story/story-player.ts";
+import type { CommandContext } from "../../input/context.ts";
+import { Daemons } from "../../lab/daemons.ts";
+import { FilmEditor } from "../../lab/film/film-editor.ts";
+import { FilmedStage } from "../../lab/film/filmed-stage.ts";
+import { actionsOn } from "../../lab/local-actions.ts";
+import type { Story } from "../../lab/stage.ts";
+import { COURSE } from "../../lab/stories/index.ts";
+import { leadersIn } from "../../lab/stories/scenes.ts";
+import { slowTour, thingsToTry } from "../../lab/stories/slow-tour.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { dashDefaults } from "./dash-defaults.ts";
+import { runForKey } from "./dash.ts";
+
+const OWN_CLUSTER = "quorate up --slow";
+const EXIT_NOTICE_MS = 200;
+
+/** A number is an exit code. */
+type Ending = "finished" | "left" | number;
+
+export function canDraw(context: CommandContext): boolean {
+  return whyPlain(dashDefaults(context)) === null;
+}
+
+export function fitsScreen(): boolean {
+  const { columns, rows } = process.stdout;
+  return columns >= STORY_SCREEN_MIN.columns && rows >= STORY_SCREEN_MIN.rows;
+}
+
+export async function playStory(
+  context: CommandContext,
+  story: Story,
+  isStepped: boolean,
+): Promise<number> {
+  const ending = await play(context, story, isStepped);
+  if (typeof ending === "number" && ending !== 0) return ending;
+  const { printer } = context;
+  if (story === slowTour) {
+    printer.line(
+      printer.hints.in(`The tour's cluster is deleted. For one that stays: ${OWN_CLUSTER}`),
+    );
+  } else if (ending === "finished") {
+    printer.line(printer.paint("good", `✓ ${story.name}: the outcome matches the paper`));
+  }
+  printer.line(printer.hints.in("For the rest of Raft, take the course: quorate lab"));
+  return 0;
+}
+
+export function playTour(context: CommandContext, isStepped: boolean): Promise<number> {
+  return playStory(context, slowTour, isStepped);
+}
+
+/** Alternates between the menu and the chosen story, until the user quits. */
+export async function offerCourse(context: CommandContext): Promise<number> {
+  context.interrupts.leaveToCommand();
+  const stories = COURSE.flatMap((chapter) => chapter.stories);
+  for (let selected = 0; ;) {
+    const menu = new CourseMenu(COURSE, selected);
+    const story = await runScreen(menu, menu.ended, dashDefaults(context));
+    if (typeof story === "number") return story;
+    const ending = await play(context, story, false);
+    if (typeof ending === "number") return ending;
+    selected = stories.indexOf(story) + (ending === "finished" ? 1 : 0);
+  }
+}
+
+async function play(context: CommandContext, story: Story, isStepped: boolean): Promise<Ending> {
+  context.interrupts.leaveToCommand();
+  let ending = await playOnce(context, story, isStepped);
+  while (ending === "tour") ending = await playOnce(context, slowTour, isStepped);
+  return ending;
+}
+
+/** The nodes run ahead of the player and never wait for it, so a pause cannot time anything out. */
+async function playOnce(
+  context: CommandContext,
+  story: Story,
+  isStepped: boolean,
+): Promise<Ending | "tour"> {
+  const options = dashDefaults(context);
+  await using daemons = await Daemons.reserve();
+  const left = new AbortController();
+  const film = new FilmEditor(story.name, story.question);
+  const stage = new FilmedStage(daemons, film, left.signal);
+  const player = new StoryPlayer(film, { isStepped, endsByItself: story === slowTour });
+  const failed = Promise.withResolvers<{ error: unknown }>();
+  const recorded = stage.perform(story).then(
+    () => (film.isComplete = true),
+    (error: unknown) => failed.resolve({ error }),
+  );
+  const ended = Promise.race([
+    player.ended,
+    failed.promise,
+    daemons.killedFromOutside.then(() => "left" as const),
+  ]);
+  const frameMs = 1000 / options.fps;
+  const clock = setInterval(() => player.animate(frameMs), frameMs);
+  const ending = await runScreen(player, ended, options).finally(() => clearInterval(clock));
+  left.abort();
+  await stage.close();
+  await recorded;
+  if (typeof ending === "number") return ending;
+  // A request to a killed node may fail the story just before the exit is reported.
+  const killed = await Promise.race([daemons.killedFromOutside, sleep(EXIT_NOTICE_MS, null)]);
+  if (killed !== null) {
+    await daemons.slowDown();
+    return await handOver(context, story, daemons, {
+      title: `You have killed ${killed}, so the cluster is yours`,
+      texts: [
+        `The script has stopped. The nodes were ahead of the picture, and have restarted as a slow cluster with their logs. Select ${killed} with ↑↓, and start it with r.`,
+      ],
+    });
+  }
+  if (typeof ending === "object") throw storyFailure(story, ending.error);
+  if (story !== slowTour || ending === "left") return ending;
+  return await handOver(context, story, daemons, {
+    title: options.hint("The cluster is yours. Three things to try, then the course: quorate lab"),
+    texts: thingsToTry(daemons.ids, leadersIn(stage.nodes)),
+  });
+}
+
+function storyFailure(story: Story, error: unknown): CommandError {
+  return new CommandError("checkFailed", `${story.name} has failed`, {
+    why: [
+      error instanceof Error ? error.message : String(error),
+      ...(error instanceof CommandError ? error.why : []),
+    ],
+    try: [story === slowTour ? "quorate tour" : `quorate lab run ${story.name}`],
+  });
+}
+
+async function handOver(
+  context: CommandContext,
+  { name }: Story,
+  daemons: Daemons,
+  caption: Caption,
+): Promise<Ending | "tour"> {
+  const defaults = dashDefaults(context);
+  const endpoints = daemons.ids.map((id) => daemons.addressOf(id));
+  const ending = await runDash({
+    ...defaults,
+    endpoints,
+    caption,
+    clusterName: name,
+    localActions: actionsOn(daemons),
+    readOnly: false,
+    // These two commands need a cluster's folder, and the lab has none.
+    runCommand: async (words) =>
+      words[0] === "add-node" || words[0] === "remove-node"
+        ? {
+            severity: "warning",
+            text: defaults.hint(`this cluster keeps its nodes; try: ${OWN_CLUSTER}`),
+          }
+        : await runForKey(context, { cluster: null, endpoints }, words),
+  });
+  return ending === 0 ? "left" : ending;
+}

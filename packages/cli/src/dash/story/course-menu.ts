@@ -1,0 +1,71 @@
+import { bindingOf } from "../controls/keymap.ts";
+import { stepsOfKey } from "../controls/playback.ts";
+import type { ScreenSize } from "../screens/model.ts";
+import { truncate } from "../text/format.ts";
+import type { Paint } from "../text/paint.ts";
+import { Page } from "./page.ts";
+
+interface Lesson {
+  readonly name: string;
+  readonly question: string;
+}
+
+export interface Chapter<Story> {
+  readonly title: string;
+  readonly stories: readonly Story[];
+}
+
+/** Lists the stories by chapter, and ends with the one that the user picks. */
+export class CourseMenu<Story extends Lesson> extends Page<Story> {
+  readonly #chapters: readonly Chapter<Story>[];
+  readonly #stories: readonly Story[];
+  #selected = 0;
+
+  /** @param selected - a position among the stories of all chapters */
+  constructor(chapters: readonly Chapter<Story>[], selected: number) {
+    super();
+    this.#chapters = chapters;
+    this.#stories = chapters.flatMap(({ stories }) => stories);
+    this.#move(selected);
+  }
+
+  protected pressKey(name: string): void {
+    if (name === "q" || name === "escape") this.end(0);
+    else if (name === "enter") this.end(this.#stories[this.#selected] ?? 0);
+    else if (bindingOf("slow", name)?.action === "stepPlayback") this.#move(stepsOfKey(name));
+  }
+
+  protected body({ columns, rows }: ScreenSize, paint: Paint): readonly string[] {
+    const width = Math.max(...this.#stories.map(({ name }) => name.length));
+    const lines: string[] = [];
+    let selectedRow = 0;
+    for (const [at, { title, stories }] of this.#chapters.entries()) {
+      lines.push(paint.tone("bold", truncate(` ${at + 1}. ${title}`, columns)));
+      for (const story of stories) {
+        const isSelected = story === this.#stories[this.#selected];
+        if (isSelected) selectedRow = lines.length;
+        const text = ` ${isSelected ? ">" : " "} ${story.name.padEnd(width)} ${story.question}`;
+        lines.push(paint.tone(isSelected ? "accent" : "plain", truncate(text, columns)));
+      }
+    }
+    const shown = Math.max(1, rows - 3);
+    const first = Math.max(0, Math.min(selectedRow - Math.floor(shown / 2), lines.length - shown));
+    const more = (text: string, hasMore: boolean): string =>
+      hasMore ? paint.tone("dim", truncate(text, columns)) : "";
+    const title = ` A course in Raft: ${this.#stories.length} stories, each of which answers one question`;
+    return [
+      paint.tone("accent", truncate(title, columns)),
+      more("   ↑ more", first > 0),
+      ...lines.slice(first, first + shown),
+      more("   ↓ more", first + shown < lines.length),
+    ];
+  }
+
+  protected keyHints(): string[] {
+    return ["↑↓ choose", "Enter play", "q quit"];
+  }
+
+  #move(steps: number): void {
+    this.#selected = Math.max(0, Math.min(this.#selected + steps, this.#stories.length - 1));
+  }
+}

@@ -1,0 +1,56 @@
+import { characterKeyName, type PressedKey, specialKeyName } from "../controls/keymap.ts";
+import type { DrawingStyle } from "../screens/frame.ts";
+import type { ScreenSize } from "../screens/model.ts";
+import type { Interactive } from "../terminal/interactive.ts";
+import { toAscii } from "../text/ascii.ts";
+import { fitPainted } from "../text/format.ts";
+import { createPaint, type Paint } from "../text/paint.ts";
+import { blanks } from "../widgets/layout.ts";
+
+/** A whole screen above one line of key hints. Ctrl-C ends it with the exit code 0. */
+export abstract class Page<Ending> implements Interactive {
+  readonly #ended = Promise.withResolvers<Ending | 0>();
+  readonly #listeners = new Set<() => void>();
+
+  get ended(): Promise<Ending | 0> {
+    return this.#ended.promise;
+  }
+
+  end(ending: Ending | 0): void {
+    this.#ended.resolve(ending);
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  press(input: string, key: PressedKey): void {
+    const special = specialKeyName(input, key);
+    for (const name of special === null ? Array.from(input, characterKeyName) : [special]) {
+      if (name === "ctrl+c") this.end(0);
+      else this.pressKey(name === "\r" ? "enter" : name);
+    }
+    this.changed();
+  }
+
+  lines({ columns, rows }: ScreenSize, style: DrawingStyle): readonly string[] {
+    const paint = createPaint(style.colours);
+    const body = this.body({ columns, rows: rows - 1 }, paint).slice(0, rows - 1);
+    const hints = this.keyHints();
+    // The last hint says how to leave, so it is never dropped.
+    while (hints.length > 1 && hints.join("  ").length >= columns) hints.splice(-2, 1);
+    const keys = hints.map((hint) => hint.replace(/^\S+/u, (name) => paint.tone("accent", name)));
+    const footer = fitPainted(` ${keys.join("  ")}`, columns);
+    const lines = [...body, ...blanks(rows - 1 - body.length), footer];
+    return style.ascii ? lines.map(toAscii) : lines;
+  }
+
+  protected changed(): void {
+    for (const listener of this.#listeners) listener();
+  }
+
+  protected abstract pressKey(name: string): void;
+  protected abstract body(size: ScreenSize, paint: Paint): readonly string[];
+  protected abstract keyHints(): string[];
+}

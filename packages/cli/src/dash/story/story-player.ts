@@ -1,0 +1,116 @@
+import { bindingOf } from "../controls/keymap.ts";
+import {
+  advance,
+  hasEnded,
+  messageProgress,
+  movePlayback,
+  type Playback,
+  startPlayback,
+  stepBy,
+} from "../controls/playback.ts";
+import type { ScreenSize } from "../screens/model.ts";
+import { sceneLines } from "../screens/scene-page.ts";
+import type { Paint } from "../text/paint.ts";
+import { wrapWords } from "../text/sentences.ts";
+import { sceneHeader } from "../widgets/scene-header.ts";
+import { captionLines } from "./caption.ts";
+import type { Film } from "./film.ts";
+import { Page } from "./page.ts";
+
+/** On a smaller terminal, the nodes and a caption do not fit. */
+export const STORY_SCREEN_MIN: ScreenSize = { columns: 60, rows: 20 };
+
+interface PlayerOptions {
+  /** Pauses before each new caption. */
+  readonly isStepped: boolean;
+  /** Finishes after the last step, instead of waiting for Enter. */
+  readonly endsByItself: boolean;
+}
+
+/** Plays the tour or a story with the keys of slow motion. */
+export class StoryPlayer extends Page<"finished" | "left"> {
+  readonly #options: PlayerOptions;
+  #playback: Playback<Film>;
+
+  constructor(film: Film, options: PlayerOptions) {
+    super();
+    this.#options = options;
+    this.#playback = startPlayback(film);
+  }
+
+  animate(passedMs: number): void {
+    const before = this.#playback;
+    const { episode: film, motion, step } = before;
+    if (motion === "paused" || film.steps.length === 0) return;
+    const { isStepped, endsByItself } = this.#options;
+    const next = advance(before, passedMs);
+    this.#playback = next;
+    if (isStepped && film.steps[next.step]?.caption !== film.steps[step]?.caption) {
+      this.#playback = { ...before, elapsed: 1, motion: "paused" };
+    } else if (motion === "playing" && hasEnded(next)) {
+      // The viewer may have caught up with the nodes.
+      if (!film.isComplete) this.#playback = { ...next, motion };
+      else if (endsByItself && !isStepped) this.end("finished");
+    }
+    this.changed();
+  }
+
+  protected pressKey(name: string): void {
+    if (name === "q" || name === "escape") return this.end("left");
+    if (name === "enter" || name === "n") return this.#continue();
+    const playback = this.#playback;
+    const { episode: film, elapsed, motion } = playback;
+    const action = bindingOf("slow", name)?.action;
+    if (action === "pausePlayback" && elapsed >= 1 && !(hasEnded(playback) && film.isComplete)) {
+      if (motion === "playing") this.#playback = { ...playback, motion: "paused" };
+      else this.#continue();
+    } else if (action !== undefined) this.#playback = movePlayback(action, name, playback);
+  }
+
+  protected body(size: ScreenSize, paint: Paint): readonly string[] {
+    const { episode: film, step: at } = this.#playback;
+    const step = film.steps[at];
+    if (step === undefined) return wrapWords([`${film.name}: the nodes are starting…`], size);
+    const moment = step.momentAt(messageProgress(this.#playback));
+    const { columns, rows } = size;
+    const title = `${step.isSimulated ? "SIMULATED · " : ""}${step.caption.title}`;
+    if (columns < STORY_SCREEN_MIN.columns || rows + 1 < STORY_SCREEN_MIN.rows) {
+      return wrapWords([title, ...step.caption.texts, moment.sentence], size);
+    }
+    const top = [
+      sceneHeader(moment.scene, { name: film.name, right: this.#position() }, columns, paint),
+      ...captionLines({ ...step.caption, title }, columns, paint),
+    ];
+    return [...top, ...sceneLines(moment, { columns, rows: rows - top.length }, paint)];
+  }
+
+  protected keyHints(): string[] {
+    const { motion, episode: film } = this.#playback;
+    const isWaiting = motion === "playing" && hasEnded(this.#playback) && !film.isComplete;
+    return [
+      isWaiting ? "… the nodes work" : "Enter continues",
+      motion === "playing" ? "space pause" : "space play",
+      "←→ step",
+      "- slower",
+      "+ faster",
+      "0 restart",
+      "q leave",
+    ];
+  }
+
+  #position(): string {
+    const { episode: film, step, motion, speed } = this.#playback;
+    const count = film.isComplete ? `/${film.steps.length}` : "";
+    return `${motion === "playing" ? "step" : "■ step"} ${step + 1}${count}${speed === 1 ? "" : ` ${speed}x`}`;
+  }
+
+  #continue(): void {
+    const playback = this.#playback;
+    const isLast = playback.step >= playback.episode.steps.length - 1;
+    if (isLast && playback.episode.isComplete) return this.end("finished");
+    const next = isLast
+      ? { ...playback, elapsed: Math.min(1, playback.episode.steps.length) }
+      : stepBy(playback, 1);
+    this.#playback = { ...next, motion: "playing" };
+  }
+}

@@ -1,0 +1,14 @@
+import type { PressedKey } from "../controls/keymap.ts";
+import type { MouseTarget } from "../controls/mouse.ts";
+import type { DrawingStyle } from "../screens/frame.ts";
+import type { ScreenSize } from "../screens/model.ts";
+
+/** Something that fills the terminal and takes its keys: the dashboard, a story or the course. */
+export interface Interactive {
+  lines(size: ScreenSize, style: DrawingStyle): readonly string[];
+  /** Calls `listener` after every change. Returns a function that unsubscribes it. */
+  onChange(listener: () => void): () => void;
+  press(input: string, key: PressedKey): void;
+  paste?(text: string): void;
+  point?(at: MouseTarget): void;
+}

@@ -1,0 +1,42 @@
+import type { SimulatedCue } from "@quorate/node/playback";
+import { runLabProgram } from "../../process/lab-program.ts";
+import type { NodePicture } from "../log-picture.ts";
+import type { Simulation } from "../stage.ts";
+import type { FilmEditor } from "./film-editor.ts";
+
+/** Runs the simulation, and adds it to the film. Returns its scenes, for the story to check. */
+export async function addSimulation(
+  film: FilmEditor,
+  { name, rule, captions }: Simulation,
+): Promise<[NodePicture[], NodePicture[]]> {
+  const { scenes, parts } = await runLabProgram<{
+    scenes: [NodePicture[], NodePicture[]];
+    parts: SimulatedCue[][];
+  }>("film", name, rule);
+  film.changeTape({ ids: scenes[0].map(({ nodeId }) => nodeId), isSimulated: true });
+  for (const [at, cues] of parts.entries()) {
+    // The first part sets the cluster up.
+    const text = captions[at - 1];
+    if (text !== undefined) film.caption(text);
+    await addCues(film, cues);
+  }
+  return scenes;
+}
+
+async function addCues(film: FilmEditor, cues: readonly SimulatedCue[]): Promise<void> {
+  const { tape } = film;
+  for (const cue of cues) {
+    if (cue.kind === "crash") film.add(...tape.crash([cue.id]));
+    else if (cue.kind === "partition") film.add(tape.partition(cue.side));
+    else {
+      for (const { id, line, bootId, isFresh, entries } of cue.pages) {
+        const page = { bootId, position: 0, isFresh, hasMore: false, line: Buffer.from(line) };
+        await tape.follower.read(id, {
+          trace: () => Promise.resolve(page),
+          log: () => Promise.resolve(entries),
+        });
+      }
+      film.cut();
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import type { NodeId } from "@quorate/wire";
+import type { LocalActionResult, LocalActions } from "../dash/index.ts";
+import type { Daemons } from "./daemons.ts";
+
+/** The dashboard's process keys, for the lab's own child processes. */
+export function actionsOn(daemons: Daemons): LocalActions {
+  const pidOf = (id: NodeId): number | null =>
+    daemons.up.includes(id) ? daemons.processOf(id).pid : null;
+  const action =
+    (act: (id: NodeId) => unknown) =>
+    async (id: NodeId): Promise<LocalActionResult> => {
+      const before = pidOf(id);
+      await act(id);
+      return { kind: "done", pid: pidOf(id) ?? before };
+    };
+  const start = (id: NodeId): void => {
+    if (pidOf(id) === null) daemons.start(id);
+  };
+  return {
+    list: () =>
+      Promise.resolve(
+        daemons.ids.map((id) => {
+          const { state } = daemons.processOf(id);
+          return {
+            id,
+            address: daemons.addressOf(id),
+            state: state === "down" ? "stopped" : state,
+            pid: pidOf(id),
+          };
+        }),
+      ),
+    kill: action((id) => daemons.kill(id)),
+    start: action(start),
+    restart: action((id) => daemons.kill(id).then(() => start(id))),
+    pause: action((id) => daemons.processOf(id).pause()),
+    resume: action((id) => daemons.processOf(id).resume()),
+  };
+}

@@ -1,0 +1,25 @@
+import type { NodeId, RaftMessage } from "@quorate/wire";
+import { commitByCounting, withoutJoint } from "../../sim/stepped/missing-rules.ts";
+import { TracedCore } from "../../trace/traced-core.ts";
+
+/**
+ * Traced cores that each lack one rule. The lab's simulated scenes are recorded and replayed with
+ * the same one, because a correct core would decide differently.
+ */
+export const FLAWED_CORES: Readonly<Record<"commit" | "joint", typeof TracedCore>> = {
+  commit: class extends TracedCore {
+    override receive(from: NodeId, message: RaftMessage): void {
+      super.receive(from, message);
+      commitByCounting(this);
+    }
+  },
+  joint: class extends TracedCore {
+    constructor(
+      ...[sink, config, recovered, random, codec]: ConstructorParameters<typeof TracedCore>
+    ) {
+      super(sink, config, recovered, random, withoutJoint(codec));
+    }
+  },
+};
+
+export type MissingRule = keyof typeof FLAWED_CORES;

@@ -1,0 +1,16 @@
+import type { DescribedEntry, NodeId } from "@quorate/wire";
+
+/** What happened next in a simulated scene: a fault, or the new rows of each node's trace. */
+export type SimulatedCue =
+  | { readonly kind: "crash"; readonly id: NodeId }
+  | { readonly kind: "partition"; readonly side: readonly NodeId[] }
+  | { readonly kind: "traces"; readonly pages: readonly SimulatedPage[] };
+
+export interface SimulatedPage {
+  readonly id: NodeId;
+  readonly bootId: string;
+  readonly isFresh: boolean;
+  /** A `trace` line, as in a recording. */
+  readonly line: string;
+  readonly entries: DescribedEntry[];
+}
