@@ -76,8 +76,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 11,
     name: "leader-without-a-quorum-stays",
     file: "packages/node/src/raft/leader.ts",
-    find: "  if (!hearsQuorum(state, leader)) {",
-    replace: "  if (false) {",
+    find: "} else if (!hearsQuorum(state, leader)) {",
+    replace: "} else if (false) {",
   },
   {
     rule: 12,
