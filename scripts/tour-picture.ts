@@ -9,7 +9,7 @@ import { FilmedStage } from "../packages/cli/src/lab/film/filmed-stage.ts";
 import { slowTour } from "../packages/cli/src/lab/stories/slow-tour.ts";
 
 const PICTURE = new URL("../docs/pictures/tour.svg", import.meta.url);
-const SIZE = { columns: 100, rows: 30 } as const;
+const SIZE = { columns: 100, rows: 38 } as const;
 const FRAME_MS = 200;
 const SPEED = 2;
 
