@@ -25,13 +25,12 @@ export function followsSender(
 
 /** The expected reply to AppendEntries (Raft Figure 2). Null for a second leader in one term. */
 export function expectedReply(
-  step: StepBegun,
+  step: StepBegun & { readonly unappliedBytes?: number },
   from: NodeId,
   request: AppendEntries,
   termAt: TermAt,
-  unappliedBytes = 0,
 ): ExpectedReply | null {
-  const { before, termNamed } = step;
+  const { before, termNamed, unappliedBytes = 0 } = step;
   const { prevLogIndex, round, entries } = request;
   const answer = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
   const refusal = { ...answer, success: false, matchIndex: 0, isOwed: true };

@@ -300,11 +300,10 @@ export class StepMonitor {
         return expectedPreVote(begun, from, message, this.#silentTicks);
       case "AppendEntries":
         return expectedReply(
-          begun,
+          { ...begun, unappliedBytes: this.#core.bytesAfter(begun.before.lastApplied + 1) },
           from,
           message,
           this.#termAt,
-          this.#core.bytesAfter(begun.before.lastApplied + 1),
         );
       case "InstallSnapshot":
         return expectedChunkReply(begun, from, message);
