@@ -148,7 +148,8 @@ export class FilmedStage extends Stage {
     const film = this.#film;
     const { ids, isSimulated = false } = film.tape.options;
     if (ids.length > 0 && !isSimulated) {
-      await this.refresh();
+      // For the timers. Other stories check the statuses that they have waited for, so those must stay.
+      if (this.isSlow) await this.refresh();
       await (this.isSlow ? this.#read() : this.#readUntilRest());
       film.cut();
       film.add(...film.tape.crash(ids.filter((id) => !this.daemons.up.includes(id))));

@@ -44,7 +44,7 @@ export function notable(order: readonly Ordered[], seen: Set<string>): Ordered[]
   for (const [at, one] of order.entries()) {
     const { event, partner } = one;
     if (!isExchange(event)) {
-      if (!isPreVote(event) || isFirst(event.nodeId)) kept.add(one);
+      if (!isPreVote(event)) kept.add(one);
       continue;
     }
     if (event.fact.kind === "receive" && partner !== null) continue;
@@ -61,8 +61,10 @@ export function notable(order: readonly Ordered[], seen: Set<string>): Ordered[]
       .map((what) => isFirst([from, to, event.fact.message.term, arrives, what].join()))
       .includes(true);
     if (!isNew && !changesNode(receipt)) continue;
-    const request = order.slice(0, at).findLast((earlier) => isAnswered(earlier.event, event));
-    kept.add(one).add(partner).add(request).add(request?.partner);
+    const cause = order
+      .slice(0, at)
+      .findLast((earlier) => isAnswered(earlier.event, event) || opensRound(earlier.event, event));
+    kept.add(one).add(partner).add(cause).add(cause?.partner);
   }
   return order.filter((one) => kept.has(one));
 }
@@ -131,6 +133,10 @@ function isAnswered(receipt: TraceEvent, reply: TraceEvent<Exchanged>): boolean 
     message.matchIndex <= message.prevLogIndex &&
     fact.message.prevLogIndex === message.prevLogIndex
   );
+}
+
+function opensRound(turn: TraceEvent, { nodeId, fact }: TraceEvent<Exchanged>): boolean {
+  return fact.message.type === "PreVote" && turn.nodeId === nodeId && isTurn(turn, "preVote");
 }
 
 function changesLog({ before, after, detail, detailBefore }: TraceEvent): boolean {

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import { cutsBetween } from "../../cluster/health/link-cuts.ts";
-import type { Scene, SceneLink, Workings } from "../../dash/diagram/scene.ts";
+import type { Scene, SceneLink, SceneMessage, Workings } from "../../dash/diagram/scene.ts";
 import type { LiveEvent } from "../../dash/live/activity.ts";
 import { type Moment, momentOf } from "../../dash/live/moment.ts";
 import { TraceFollower } from "../../dash/live/trace-follower.ts";
@@ -116,8 +116,6 @@ export class Tape {
 
   /** Cuts these nodes off from all others. With no nodes, heals every link. */
   partition(side: readonly NodeId[]): Shot {
-    // A round of pre-votes that has failed may now go differently.
-    for (const id of this.options.ids) this.#attempts.delete(id);
     const rest = this.options.ids.filter((id) => !side.includes(id));
     const cut = { state: "cut", delayMs: null, lossRate: 0, perSecond: null } as const;
     this.#links = cutsBetween([side, rest]).map((ends) => ({ ...ends, ...cut }));
@@ -246,8 +244,11 @@ function commitsOldEntry({ fact, after, detail }: TraceEvent): boolean {
 }
 
 function showsNews(scene: Scene, before: Scene): boolean {
+  const isNew = ({ from, to, label }: SceneMessage): boolean =>
+    !before.messages.some((one) => one.from === from && one.to === to && one.label === label);
   return (
-    scene.messages.some(({ isRoutine }) => isRoutine === false) || gist(scene) !== gist(before)
+    scene.messages.some((one) => one.isRoutine === false && isNew(one)) ||
+    gist(scene) !== gist(before)
   );
 }
 
