@@ -25,3 +25,17 @@ export const ErrorOfAnyRealm = {
 
 /** Node.js has it from 20.4 on. Before that, compilers of `await using` look for this one. */
 export const ASYNC_DISPOSE: symbol = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
+
+/** Takes the place of `Date.now`, by which certificates are issued and chosen. */
+export const WALL_NOW: () => number = Date.now;
+
+/** No module exports the real one. Promises are never faked. */
+export function queueMicrotask(task: () => void): void {
+  Promise.resolve()
+    .then(() => task())
+    .catch((error: unknown) =>
+      setImmediate(() => {
+        throw error;
+      }),
+    );
+}

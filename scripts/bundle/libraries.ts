@@ -44,6 +44,7 @@ const portable: Plugin = {
       ? null
       : code
           .replaceAll(/\binstanceof Error\b/gu, "instanceof ErrorOfAnyRealm")
+          .replaceAll(/\bDate\.now\(\)/gu, "WALL_NOW()")
           .replaceAll("[Symbol.asyncDispose]", "[ASYNC_DISPOSE]")
           .replace('import.meta.dirname, "../../../../bin"', '__dirname, "../bin"')
           .replaceAll(

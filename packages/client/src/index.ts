@@ -1,6 +1,20 @@
 export type {
   AccessInfo,
   Compare,
+  DescribedEntry,
+  DiskFault,
+  Gate,
+  KeyRange,
+  LinkFault,
+  Measurement,
+  MemberStatus,
+  NodeEvent,
+  PeerStatus,
+  PlaintextClient,
+  SecurityStatus,
+  TermRun,
+  TracePage,
+  WeakLink,
   ErrorReason,
   KeyPermission,
   LeaseId,
@@ -143,3 +157,5 @@ export type {
 } from "./recipes/mirror-types.ts";
 export type { RegisterOptions, Registration, RegistrationState } from "./recipes/registration.ts";
 export type * from "./revert/revert-types.ts";
+export type { OrDefault } from "./arguments/or-default.ts";
+export type { ConnectionError } from "@quorate/wire/net";

@@ -46,6 +46,8 @@ import type {
   PutOptions,
   UnchangedSince,
 } from "./store/write-options.ts";
+import type { OrDefault } from "./arguments/or-default.ts";
+import { rethrowToCaller } from "./runtime/caller-stack.ts";
 
 /**
  * The operations on keys, leases, watches, locks and elections. A `QuorateClient` is the key space
@@ -85,12 +87,12 @@ export class KeySpace {
   }
 
   /** Reads a key. */
-  get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
+  get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<ValueResult> {
     return orRejected(() => this.#parts.reads.get(key, options));
   }
 
   /** Reads a set of keys into memory. For a set that may not fit, use {@link range}. */
-  list(keys: Keys, options: ListOptions = {}): Promise<ListResult> {
+  list(keys: Keys, options: OrDefault<ListOptions> = {}): Promise<ListResult> {
     return orRejected(() => this.#parts.reads.list(keys, options));
   }
 
@@ -100,7 +102,7 @@ export class KeySpace {
    *
    * @throws RequestError `invalid`.
    */
-  range(keys: Keys, options: RangeOptions = {}): RecordStream {
+  range(keys: Keys, options: OrDefault<RangeOptions> = {}): RecordStream {
     return this.#parts.reads.range(keys, options);
   }
 
@@ -110,7 +112,7 @@ export class KeySpace {
    *
    * @throws RequestError `invalid`.
    */
-  history(keys: Keys, options: HistoryOptions = {}): HistoryStream {
+  history(keys: Keys, options: OrDefault<HistoryOptions> = {}): HistoryStream {
     return this.#parts.reads.history(keys, options);
   }
 
@@ -118,17 +120,17 @@ export class KeySpace {
    * The store's revision at a time, by its leaders' clocks: 0 before the first write. Fails with
    * `compacted` if the history does not reach that far back.
    */
-  revisionAt(time: Date, options: RequestOptions = {}): Promise<number> {
+  revisionAt(time: Date, options: OrDefault<RequestOptions> = {}): Promise<number> {
     return orRejected(() => this.#parts.reads.revisionAt(time, options));
   }
 
   /** The time until a key expires: Infinity if it never does, and null if it does not exist. */
-  expiresInMs(key: ByteSource, options: RequestOptions = {}): Promise<number | null> {
+  expiresInMs(key: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<number | null> {
     return expiresInMs(this.#parts, key, options);
   }
 
   /** Sets a key. With `ttlMs`, the cluster deletes it after that time. */
-  put(key: ByteSource, value: ByteSource, options?: PutOptions): Promise<PutResult> {
+  put(key: ByteSource, value: ByteSource, options?: OrDefault<PutOptions>): Promise<PutResult> {
     return orRejected(() => this.#parts.writes.put(key, value, options));
   }
 
@@ -136,7 +138,7 @@ export class KeySpace {
   putIfAbsent(
     key: ByteSource,
     value: ByteSource,
-    options: ConditionalPutOptions = {},
+    options: OrDefault<ConditionalPutOptions> = {},
   ): Promise<ConditionalPutResult> {
     return orRejected(() => this.#parts.writes.putIf(null, key, value, options));
   }
@@ -149,18 +151,18 @@ export class KeySpace {
     key: ByteSource,
     value: ByteSource,
     since: UnchangedSince,
-    options: ConditionalPutOptions = {},
+    options: OrDefault<ConditionalPutOptions> = {},
   ): Promise<ConditionalPutResult> {
     return orRejected(() => this.#parts.writes.putIf(since, key, value, options));
   }
 
   /** Deletes a key. Does nothing if the key does not exist. */
-  delete(key: ByteSource, options: DeleteOptions = {}): Promise<DeleteResult> {
+  delete(key: ByteSource, options: OrDefault<DeleteOptions> = {}): Promise<DeleteResult> {
     return orRejected(() => this.#parts.writes.delete(key, options));
   }
 
   /** Deletes a set of keys atomically. */
-  deleteRange(keys: Keys, options: DeleteRangeOptions = {}): Promise<DeleteRangeResult> {
+  deleteRange(keys: Keys, options: OrDefault<DeleteRangeOptions> = {}): Promise<DeleteRangeResult> {
     return orRejected(() => this.#parts.writes.deleteRange(keys, options));
   }
 
@@ -175,7 +177,7 @@ export class KeySpace {
    */
   txn<const Success extends Steps, const Failure extends Steps>(
     transaction: Branches<Success, Failure>,
-    options: RequestOptions = {},
+    options: OrDefault<RequestOptions> = {},
   ): Promise<TransactionResult<Success, Failure>> {
     return orRejected(() => this.#parts.writes.txn(transaction, options));
   }
@@ -186,7 +188,7 @@ export class KeySpace {
    */
   transact<Result>(
     run: (tx: Tx) => Result | Promise<Result>,
-    options: TransactOptions = {},
+    options: OrDefault<TransactOptions> = {},
   ): Promise<Result> {
     return transact(this.#parts, run, options);
   }
@@ -197,31 +199,37 @@ export class KeySpace {
    * are written in parts. If it fails midway, call it again with the same `toRevision`.
    */
   revert(keys: Keys, options: RevertOptions): Promise<RevertResult> {
-    return revert(this.#parts, keys, options);
+    return revert(this.#parts, keys, options).catch(rethrowToCaller);
   }
 
   /**
    * Grants a lease with a TTL of `ttlMs` and keeps it alive in the background. Keys attached to the
    * lease are deleted when it ends. The cluster raises a TTL below 2 s to 2 s.
    */
-  grantLease(ttlMs: number, options: GrantLeaseOptions = {}): Promise<Lease> {
+  grantLease(ttlMs: number, options: OrDefault<GrantLeaseOptions> = {}): Promise<Lease> {
     return orRejected(() => this.#parts.leases.grant(ttlMs, options));
   }
 
   /**
    * Revokes a lease and deletes its keys atomically. Also resolves if the lease has already ended.
    */
-  revokeLease(lease: LeaseReference, options: RequestOptions = {}): Promise<void> {
+  revokeLease(lease: LeaseReference, options: OrDefault<RequestOptions> = {}): Promise<void> {
     return orRejected(() => this.#parts.leases.revoke(lease, options));
   }
 
   /** Renews a lease once. Resolves with its TTL in ms, or null if the lease has ended. */
-  keepLeaseAlive(lease: LeaseReference, options: RequestOptions = {}): Promise<number | null> {
+  keepLeaseAlive(
+    lease: LeaseReference,
+    options: OrDefault<RequestOptions> = {},
+  ): Promise<number | null> {
     return orRejected(() => this.#parts.leases.keepAlive(lease, options));
   }
 
   /** Returns a lease's remaining time and, if requested, its keys. */
-  timeToLive(lease: LeaseReference, options: TimeToLiveOptions = {}): Promise<TimeToLive> {
+  timeToLive(
+    lease: LeaseReference,
+    options: OrDefault<TimeToLiveOptions> = {},
+  ): Promise<TimeToLive> {
     return orRejected(() => this.#parts.leases.timeToLive(lease, options));
   }
 
@@ -231,7 +239,7 @@ export class KeySpace {
    *
    * @throws RequestError `invalid`, or `closed`.
    */
-  watch(keys: Keys, options: WatchOptions = {}): Watch {
+  watch(keys: Keys, options: OrDefault<WatchOptions> = {}): Watch {
     return this.#parts.watches.watch(keys, options);
   }
 
@@ -239,19 +247,25 @@ export class KeySpace {
    * Loads a set of keys into memory, and keeps the copy current until it is closed. Its values are
    * records, or parsed JSON with the option `json`.
    */
-  mirror(keys: Keys, options?: MirrorOptions & { readonly json?: never }): Promise<Mirror>;
-  mirror<Value = unknown>(keys: Keys, options: MirrorOptions<Value>): Promise<Mirror<Value>>;
-  mirror(keys: Keys, options: MirrorOptions = {}): Promise<Mirror<unknown>> {
-    return mirror(this.#parts, keys, options);
+  mirror(
+    keys: Keys,
+    options?: OrDefault<MirrorOptions> & { readonly json?: never },
+  ): Promise<Mirror>;
+  mirror<Value = unknown>(
+    keys: Keys,
+    options: OrDefault<MirrorOptions<Value>>,
+  ): Promise<Mirror<Value>>;
+  mirror(keys: Keys, options: OrDefault<MirrorOptions> = {}): Promise<Mirror<unknown>> {
+    return mirror(this.#parts, keys, options).catch(rethrowToCaller);
   }
 
   /** Lists this process as an instance of `service`, for as long as it lives. */
   register(
     service: string,
     value: ByteSource,
-    options: RegisterOptions = {},
+    options: OrDefault<RegisterOptions> = {},
   ): Promise<Registration> {
-    return register(this.#parts, service, value, options);
+    return register(this.#parts, service, value, options).catch(rethrowToCaller);
   }
 
   /**
@@ -260,27 +274,27 @@ export class KeySpace {
    */
   discover(
     service: string,
-    options?: MirrorOptions & { readonly json?: never },
+    options?: OrDefault<MirrorOptions> & { readonly json?: never },
   ): Promise<Discovery>;
   discover<Value = unknown>(
     service: string,
-    options: MirrorOptions<Value>,
+    options: OrDefault<MirrorOptions<Value>>,
   ): Promise<Discovery<Value>>;
-  discover(service: string, options: MirrorOptions = {}): Promise<Discovery<unknown>> {
-    return discover(this.#parts, service, options);
+  discover(service: string, options: OrDefault<MirrorOptions> = {}): Promise<Discovery<unknown>> {
+    return discover(this.#parts, service, options).catch(rethrowToCaller);
   }
 
   /**
    * Waits until this client holds the exclusive lock `name`. Each contender creates the key
    * `name/LEASE-ID`, as etcd's clients do; other keys under the name are ignored.
    */
-  lock(name: ByteSource, options: LockOptions = {}): Promise<Lock> {
+  lock(name: ByteSource, options: OrDefault<LockOptions> = {}): Promise<Lock> {
     return lock(this.#parts, name, options);
   }
 
   /** Takes the lock `name` if it is free. Otherwise resolves with null, and leaves no key behind. */
-  tryLock(name: ByteSource, options: LockOptions = {}): Promise<Lock | null> {
-    return tryLock(this.#parts, name, options);
+  tryLock(name: ByteSource, options: OrDefault<LockOptions> = {}): Promise<Lock | null> {
+    return tryLock(this.#parts, name, options).catch(rethrowToCaller);
   }
 
   /**
@@ -290,7 +304,7 @@ export class KeySpace {
   withLock<Result>(
     name: ByteSource,
     work: HeldWork<Result>,
-    options: LockOptions = {},
+    options: OrDefault<LockOptions> = {},
   ): Promise<Result> {
     return withLock(this.#parts, name, work, options);
   }
@@ -307,7 +321,11 @@ export class KeySpace {
   }
 
   /** Waits until this client wins the election `name`. Observers see `value`. */
-  campaign(name: ByteSource, value: ByteSource, options: LockOptions = {}): Promise<Leadership> {
+  campaign(
+    name: ByteSource,
+    value: ByteSource,
+    options: OrDefault<LockOptions> = {},
+  ): Promise<Leadership> {
     return campaign(this.#parts, name, value, options);
   }
 
@@ -321,13 +339,13 @@ export class KeySpace {
     name: ByteSource,
     value: ByteSource,
     work: LeaderWork,
-    options: LeadOptions = {},
+    options: OrDefault<LeadOptions> = {},
   ): Promise<void> {
-    return lead(this.#parts, { name, value }, work, options);
+    return lead(this.#parts, { name, value }, work, options).catch(rethrowToCaller);
   }
 
   /** Returns the key and value of the leader of the election `name`, or null if it has none. */
-  leader(name: ByteSource, options: RequestOptions = {}): Promise<StoredRecord | null> {
+  leader(name: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<StoredRecord | null> {
     return leaderOf(this.#parts, name, options);
   }
 
@@ -339,7 +357,7 @@ export class KeySpace {
    */
   observe(
     name: ByteSource,
-    options: Pick<WatchOptions, "signal" | "onDisconnect"> = {},
+    options: OrDefault<Pick<WatchOptions, "signal" | "onDisconnect">> = {},
   ): AsyncIterableIterator<StoredRecord> & AsyncDisposable {
     return new ElectionObserver(this.#parts, name, options);
   }

@@ -69,6 +69,7 @@ import {
   type Subscription,
   type SubscriptionHandlers,
 } from "./admin/subscription.ts";
+import type { OrDefault } from "./arguments/or-default.ts";
 
 const TIMEOUT_MS = 5000;
 const CONNECT_TIMEOUT_MS = 1000;
@@ -117,7 +118,10 @@ export class QuorateClient extends KeySpace {
   readonly #parts: LockParts;
 
   /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
-  constructor(options: QuorateClientOptions = {}, platform: ClientPlatform = systemPlatform) {
+  constructor(
+    options: OrDefault<QuorateClientOptions> = {},
+    platform: ClientPlatform = systemPlatform,
+  ) {
     const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_MISREADINGS);
     const security = securityOf(passed, platform);
     const credentials = security?.();
@@ -181,12 +185,12 @@ export class QuorateClient extends KeySpace {
    * it is retried through failovers and applied once. A retry gets the original reply, unless that is
    * above 1 MiB or no longer remembered: then it fails with `invalid` and the outcome `unknown`.
    */
-  apply(command: ByteSource, options: RequestOptions = {}): Promise<Uint8Array> {
+  apply(command: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<Uint8Array> {
     return orRejected(() => this.#parts.writes.apply(command, options));
   }
 
   /** Discards the history before `revision`, which becomes the oldest readable revision. */
-  compact(revision: number, options: RequestOptions = {}): Promise<CompactResult> {
+  compact(revision: number, options: OrDefault<RequestOptions> = {}): Promise<CompactResult> {
     return orRejected(() => this.#parts.writes.compact(revision, options));
   }
 
@@ -200,14 +204,14 @@ export class QuorateClient extends KeySpace {
   }
 
   /** Lists all leases in the cluster, soonest to expire first. */
-  leases(options: RequestOptions = {}): Promise<readonly LeaseId[]> {
+  leases(options: OrDefault<RequestOptions> = {}): Promise<readonly LeaseId[]> {
     return orRejected(() => this.#parts.leases.list(options));
   }
 
   /**
    * Returns the status of the node at `endpoint` (`host:port`). Does not fail over to another node.
    */
-  status(endpoint: string, options: StatusOptions = {}): Promise<NodeStatus> {
+  status(endpoint: string, options: OrDefault<StatusOptions> = {}): Promise<NodeStatus> {
     return orRejected(() => {
       const pinnedTo = endpointArgument("endpoint", endpoint);
       const passed = new PassedOptions(options, STATUS_OPTIONS);
@@ -229,7 +233,7 @@ export class QuorateClient extends KeySpace {
   /** Transfers Raft leadership to `target` or, by default, to the most up-to-date voter. */
   moveLeader(
     target: NodeId | null = null,
-    options: RequestOptions = {},
+    options: OrDefault<RequestOptions> = {},
   ): Promise<MoveLeaderResult> {
     return orRejected(() => {
       const successor = target === null ? null : nodeIdArgument("target", target);
@@ -246,7 +250,7 @@ export class QuorateClient extends KeySpace {
    * Enables the newest data format in a cluster that holds upgrades. This cannot be undone. Fails with
    * `notUpgraded` unless every member is up and runs the new version.
    */
-  finishUpgrade(options: FinishUpgradeOptions = {}): Promise<FinishUpgradeResult> {
+  finishUpgrade(options: OrDefault<FinishUpgradeOptions> = {}): Promise<FinishUpgradeResult> {
     return orRejected(() => {
       const passed = new PassedOptions(options, FINISH_UPGRADE_OPTIONS);
       const dryRun = passed.flag("dryRun", false);
@@ -266,7 +270,7 @@ export class QuorateClient extends KeySpace {
    */
   changeMembers(
     change: MembersChange,
-    options: ChangeMembersOptions = {},
+    options: OrDefault<ChangeMembersOptions> = {},
   ): Promise<ChangeMembersResult> {
     return orRejected(async () => {
       const checked = changeArgument(change, options);
@@ -300,7 +304,7 @@ export class QuorateClient extends KeySpace {
     endpoint: string,
     rules: readonly LinkFault[],
     ttlMs: number,
-    options: RequestOptions = {},
+    options: OrDefault<RequestOptions> = {},
   ): Promise<number> {
     return orRejected(() => {
       const pinnedTo = endpointArgument("endpoint", endpoint);
@@ -322,7 +326,7 @@ export class QuorateClient extends KeySpace {
    *
    * @throws RequestError `invalid`.
    */
-  inspect(endpoint: string, options: RequestOptions = {}): NodeInspector {
+  inspect(endpoint: string, options: OrDefault<RequestOptions> = {}): NodeInspector {
     const pinnedTo = endpointArgument("endpoint", endpoint);
     const passed = new PassedOptions(options, REQUEST_OPTIONS);
     return new NodeInspector((request) => this.#call(passed, { ...request, pinnedTo }));
@@ -334,7 +338,7 @@ export class QuorateClient extends KeySpace {
    */
   async members(
     endpoint: string,
-    options: RequestOptions = {},
+    options: OrDefault<RequestOptions> = {},
   ): Promise<{
     readonly configurationIndex: LogIndex;
     readonly members: readonly MemberStatus[];
@@ -351,7 +355,7 @@ export class QuorateClient extends KeySpace {
   subscribe(
     endpoint: string,
     handlers: SubscriptionHandlers,
-    options: SubscribeOptions = {},
+    options: OrDefault<SubscribeOptions> = {},
   ): Subscription {
     const address = endpointArgument("endpoint", endpoint);
     const checked = handlersArgument(handlers);

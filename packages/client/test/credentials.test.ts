@@ -111,7 +111,7 @@ test("credentials: a wrong file is named with its fault, and never quoted", () =
   assertRefused(() => readCredentials(folder), /it is a directory/u);
   assertRefused(() => readCredentials(join(folder, "none")), /none: there is no such file/u);
   const encoded = Buffer.from(TEXT).toString("base64");
-  assertRefused(() => readCredentials(encoded), /^the credentials file: .*base64/u);
+  assertRefused(() => readCredentials(encoded), /^the given path .*base64/u);
 });
 
 test("options: what would be sent unprotected, or ignored, is refused", () => {

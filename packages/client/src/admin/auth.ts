@@ -25,6 +25,7 @@ import { limitsLeft, optionsOf } from "../store/call-scope.ts";
 import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { Fields } from "../arguments/misreadings.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** One change of users, roles or security settings, for {@link Auth.change}. */
 export type AuthChange =
@@ -76,7 +77,7 @@ export class Auth {
   }
 
   /** Returns the security settings, and all users and roles. An ordinary user sees only its own. */
-  info(options: RequestOptions = {}): Promise<AccessInfo> {
+  info(options: OrDefault<RequestOptions> = {}): Promise<AccessInfo> {
     return orRejected(() => {
       const request = callRequest("ReadAccess", {
         verb: "read of users and roles",
@@ -97,7 +98,7 @@ export class Auth {
   /** Applies `changes` in order, in one log entry: all of them take effect, or none. Unlike {@link deleteUser} and {@link revokeCertificate}, it adds no change and checks no serial. */
   change(
     changes: readonly AuthChange[],
-    options: AuthChangeOptions = {},
+    options: OrDefault<AuthChangeOptions> = {},
   ): Promise<AuthChangeResult> {
     return orRejected(() =>
       this.#change(changes, new PassedOptions(options, [...LIMIT_OPTIONS, "force"])),
@@ -105,7 +106,7 @@ export class Auth {
   }
 
   /** Adds a user, or fails with `userExists` if the name is taken. */
-  addUser(user: string, options: AddUserOptions = {}): Promise<AuthChangeResult> {
+  addUser(user: string, options: OrDefault<AddUserOptions> = {}): Promise<AuthChangeResult> {
     return orRejected(() => {
       const password: unknown = options;
       if (typeof password === "string") throw misuse("options: expected { password }");
@@ -122,7 +123,7 @@ export class Auth {
    * Deletes a user, and its role `user@NAME` unless another user has that too. Its certificates,
    * password and watches end with it.
    */
-  async deleteUser(user: string, options?: RequestOptions): Promise<AuthChangeResult> {
+  async deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     accessChangesArgument([{ kind: "deleteUser", user }]);
     const left = this.#optionsLeft(new PassedOptions(options, LIMIT_OPTIONS));
     return await this.change(userDeletion(await this.info(left()), user), left());
@@ -135,7 +136,7 @@ export class Auth {
   async revokeCertificate(
     user: string,
     serial: string,
-    options?: RevokeCertificateOptions,
+    options?: OrDefault<RevokeCertificateOptions>,
   ): Promise<AuthChangeResult> {
     const changes = [{ kind: "revokeCertificate", user, serial }] as const;
     accessChangesArgument(changes);
@@ -156,28 +157,36 @@ export class Auth {
   setPassword(
     user: string,
     password: string | null,
-    options?: RequestOptions,
+    options?: OrDefault<RequestOptions>,
   ): Promise<AuthChangeResult> {
     return this.change([{ kind: "setPassword", user, password }], options);
   }
 
   /** Gives a user a built-in role, or one made with {@link addRole}. */
-  grantRole(user: string, role: string, options?: RequestOptions): Promise<AuthChangeResult> {
+  grantRole(
+    user: string,
+    role: string,
+    options?: OrDefault<RequestOptions>,
+  ): Promise<AuthChangeResult> {
     return this.change([{ kind: "grantRole", user, role }], options);
   }
 
   /** Takes a role from a user, and stops the user's watches that depended on it. */
-  revokeRole(user: string, role: string, options?: RequestOptions): Promise<AuthChangeResult> {
+  revokeRole(
+    user: string,
+    role: string,
+    options?: OrDefault<RequestOptions>,
+  ): Promise<AuthChangeResult> {
     return this.change([{ kind: "revokeRole", user, role }], options);
   }
 
   /** Creates a role without permissions. Fails with `roleExists` if the name is taken. */
-  addRole(role: string, options?: RequestOptions): Promise<AuthChangeResult> {
+  addRole(role: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     return this.change([{ kind: "addRole", role }], options);
   }
 
   /** Deletes a role, and takes it from its users. */
-  deleteRole(role: string, options?: RequestOptions): Promise<AuthChangeResult> {
+  deleteRole(role: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     return this.change([{ kind: "deleteRole", role }], options);
   }
 
@@ -186,13 +195,17 @@ export class Auth {
     role: string,
     type: PermissionType,
     keys: Keys,
-    options?: RequestOptions,
+    options?: OrDefault<RequestOptions>,
   ): Promise<AuthChangeResult> {
     return this.change([{ kind: "grantPermission", role, type, keys }], options);
   }
 
   /** Takes a permission from a role; `keys` must be exactly those of the grant. */
-  revokePermission(role: string, keys: Keys, options?: RequestOptions): Promise<AuthChangeResult> {
+  revokePermission(
+    role: string,
+    keys: Keys,
+    options?: OrDefault<RequestOptions>,
+  ): Promise<AuthChangeResult> {
     return this.change([{ kind: "revokePermission", role, keys }], options);
   }
 

@@ -3,12 +3,13 @@ import type { RequestLimits } from "../arguments/options-argument.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { CallScope } from "../store/call-scope.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 const POLL_MS = 25;
 
 interface Nodes {
   readonly endpoints: readonly string[];
-  status(endpoint: string, options: RequestOptions): Promise<NodeStatus>;
+  status(endpoint: string, options: OrDefault<RequestOptions>): Promise<NodeStatus>;
 }
 
 /**

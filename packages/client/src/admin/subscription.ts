@@ -11,6 +11,7 @@ import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { LinkRequest, NodeLink } from "../connection/node-link.ts";
 import { PassedOptions, wholeNumber } from "../arguments/options-argument.ts";
 import { AnswerError } from "../runtime/request-error.ts";
+import { inThisContext } from "../runtime/async-context.ts";
 
 /** Callbacks for a node's stream. None is called synchronously from `subscribe`. */
 export interface SubscriptionHandlers {
@@ -133,8 +134,8 @@ export class LinkSubscription implements Subscription, ClientPart {
     this.#request = link.request(
       (requestId) => ({ type: "Subscribe", requestId, resume, stateRateMaxHz, eventBacklogMax }),
       {
-        onReply: (reply) => this.#receive(reply),
-        onFailure: (error) => this.#disconnect(error),
+        onReply: inThisContext((reply) => this.#receive(reply)),
+        onFailure: inThisContext((error) => this.#disconnect(error)),
       },
     );
   }

@@ -27,7 +27,10 @@ function describeValue(value: unknown): string {
   }
 }
 
-function quote(text: string): string {
+/** A connection string may hold a password, and credentials may be passed in the wrong place. */
+function quote(given: string): string {
+  if (given.includes("-----BEGIN ")) return "PEM text";
+  const text = given.replace(/^([a-z+]+:\/\/)?[^:]*:.*@|(pass(?:word)?\W+)\S.*/isu, "$1$2…");
   return visibleText(
     JSON.stringify(text.length > SHOWN_UNITS ? `${text.slice(0, SHOWN_UNITS)}…` : text),
   );

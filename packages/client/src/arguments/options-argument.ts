@@ -9,6 +9,7 @@ import {
   refuseMisreadings,
   unknownNames,
 } from "./misreadings.ts";
+import { inThisContext } from "../runtime/async-context.ts";
 
 /** Carries {@link RequestLimits.extraMs} in the options with which one method calls another. */
 export const EXTRA_MS: unique symbol = Symbol("extraMs");
@@ -229,7 +230,8 @@ export function listenerOption(
   const listener = passed.get(name);
   if (listener === null) return () => undefined;
   if (typeof listener !== "function") throw invalidArgument(name, listener, "a function");
-  return (...values) => queueMicrotask(() => void listener(...values));
+  const call = inThisContext((values: unknown[]) => void listener(...values));
+  return (...values) => queueMicrotask(() => call(values));
 }
 
 /** What remains of `limits` after `spentMs`. */

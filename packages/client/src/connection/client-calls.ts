@@ -13,6 +13,7 @@ import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { type OpenedSession, Sessions, type Slot } from "./sessions.ts";
 import type { StartedCall } from "./shared-call.ts";
 import { isTraced, RequestTrace } from "./tracing.ts";
+import { rejectionForCaller } from "../runtime/caller-stack.ts";
 
 const OUTSTANDING_MAX = 4096;
 const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
@@ -255,7 +256,7 @@ export class CallRunner {
     if (refusal !== null) return rejected(refusal, trace);
     this.#outstanding += 1;
     this.#outstandingBytes += sizeBytes;
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
       const end = (): void => {
         this.#outstanding -= 1;
         this.#outstandingBytes -= sizeBytes;
@@ -272,7 +273,7 @@ export class CallRunner {
             this.#unreported = null;
           }
           trace?.failed(error);
-          reject(error);
+          resolve(rejectionForCaller(error));
         },
       };
       try {
@@ -344,7 +345,7 @@ export function orRejected<Result>(run: () => Promise<Result>): Promise<Result> 
 
 function rejected(error: RequestError | null, trace: RequestTrace | null): Promise<never> {
   trace?.failed(error);
-  return Promise.reject(error);
+  return rejectionForCaller(error);
 }
 
 function closedError(): RequestError {

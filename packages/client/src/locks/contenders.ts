@@ -10,6 +10,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import type { RangeOptions } from "../store/range-options.ts";
 import type { Reads } from "../store/reads.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** Leaves space for a slash and a lease id. */
 const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
@@ -52,7 +53,7 @@ export class Contenders {
     return lease !== null && this.keyOf(lease).equals(key);
   }
 
-  async read(reads: Reads, options: RequestOptions, hasValues = false): Promise<Queue> {
+  async read(reads: Reads, options: OrDefault<RequestOptions>, hasValues = false): Promise<Queue> {
     for (;;) {
       try {
         return await this.#readPages(reads, { ...options, keysOnly: !hasValues });
@@ -62,7 +63,7 @@ export class Contenders {
     }
   }
 
-  async #readPages(reads: Reads, options: RangeOptions): Promise<Queue> {
+  async #readPages(reads: Reads, options: OrDefault<RangeOptions>): Promise<Queue> {
     const contenders: StoredRecord[] = [];
     let { from }: { from: Uint8Array | null } = this.range;
     let revision = 0;

@@ -23,6 +23,7 @@ import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { LoopStream } from "../runtime/loop-stream.ts";
 import { isDenied } from "../security/denial.ts";
 import type { WatchOptions } from "../store/watch-options.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
  * An election that this client has won. As with a lock, use `token` to fence off a former leader.
@@ -44,9 +45,9 @@ export interface Leadership extends AsyncDisposable {
    * Updates the value that observers see. Rejects with `conditionFailed` if this client no longer
    * leads.
    */
-  proclaim(value: ByteSource, options?: RequestOptions): Promise<void>;
+  proclaim(value: ByteSource, options?: OrDefault<RequestOptions>): Promise<void>;
   /** Gives up leadership, which passes to the next candidate. */
-  resign(options?: RequestOptions): Promise<void>;
+  resign(options?: OrDefault<RequestOptions>): Promise<void>;
   /**
    * Like `resign`, but waits for a second at most, and never rejects. If the request fails,
    * leadership passes on when the lease expires.
@@ -59,7 +60,7 @@ export async function campaign(
   parts: LockParts,
   name: ByteSource,
   value: ByteSource,
-  options: LockOptions,
+  options: OrDefault<LockOptions>,
 ): Promise<Leadership> {
   const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
   const holder = await acquire(parts, {
@@ -89,7 +90,7 @@ export class HeldLeadership implements Leadership {
     return this.#lease.signal;
   }
 
-  async proclaim(value: ByteSource, options: RequestOptions = {}): Promise<void> {
+  async proclaim(value: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<void> {
     const { succeeded } = await this.#writes.txn(
       {
         compare: [compare(this.key, "create", "=", this.token)],
@@ -102,7 +103,7 @@ export class HeldLeadership implements Leadership {
     throw new RequestError("conditionFailed", "notApplied", { message });
   }
 
-  resign(options: RequestOptions = {}): Promise<void> {
+  resign(options: OrDefault<RequestOptions> = {}): Promise<void> {
     return this.#lease.revoke(options);
   }
 
@@ -117,7 +118,7 @@ printable(HeldLeadership.prototype);
 export async function leaderOf(
   { calls, reads }: LockParts,
   name: ByteSource,
-  options: RequestOptions,
+  options: OrDefault<RequestOptions>,
 ): Promise<StoredRecord | null> {
   const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
   const left = limitsLeft(calls.context.platform.stack, limits);
@@ -134,7 +135,7 @@ export async function leaderOf(
 async function readLeader(
   reads: LockParts["reads"],
   queue: Contenders,
-  options: RequestOptions,
+  options: OrDefault<RequestOptions>,
 ): Promise<{ readonly leader: StoredRecord | null; readonly revision: number }> {
   for (;;) {
     const { contenders, revision } = await queue.read(reads, options);
@@ -165,7 +166,7 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
   constructor(
     parts: LockParts,
     name: ByteSource,
-    options: Pick<WatchOptions, "signal" | "onDisconnect">,
+    options: OrDefault<Pick<WatchOptions, "signal" | "onDisconnect">>,
   ) {
     const passed = new PassedOptions(options, [...LIMIT_OPTIONS, "onDisconnect"]);
     super(passed.limits(Infinity).signal);

@@ -18,6 +18,7 @@ import { awaitDisposal } from "../store/disposal.ts";
 import { type ClientLease, leaseLost } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
 import type { Writes } from "../store/writes.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** A turn that begins this soon after a release is part of a loop. A lease waits this long for one. */
 const REPEAT_MS = 100;
@@ -93,7 +94,7 @@ export class HolderLease {
   static async take(
     parts: LeaseParts,
     ttlMs: number,
-    options: RequestOptions,
+    options: OrDefault<RequestOptions>,
   ): Promise<HolderLease> {
     const spares = sparesOf.get(parts) ?? new SpareLeases(parts.calls);
     sparesOf.set(parts, spares);
@@ -142,7 +143,7 @@ export class HolderLease {
   }
 
   /** Ends the turn, whose key may or may not exist. */
-  revoke(options: RequestOptions = {}): Promise<void> {
+  revoke(options: OrDefault<RequestOptions> = {}): Promise<void> {
     return this.#lease.revoke(options);
   }
 
@@ -159,7 +160,7 @@ export class HolderLease {
   }
 
   /** Ends the turn, whose key is `key`. If this fails, the lease is no longer kept alive. */
-  release(key: Uint8Array, options: RequestOptions = {}): Promise<void> {
+  release(key: Uint8Array, options: OrDefault<RequestOptions> = {}): Promise<void> {
     if (this.#released !== null) return this.#released;
     const isPassedOn = this.#mayPassOn && !this.signal.aborted;
     const reason = leaseLost(`the key ${Buffer.from(key).toString()} was released by this client`);
@@ -177,7 +178,11 @@ export class HolderLease {
     return released;
   }
 
-  async #passOn(key: Uint8Array, options: RequestOptions, reason: RequestError): Promise<void> {
+  async #passOn(
+    key: Uint8Array,
+    options: OrDefault<RequestOptions>,
+    reason: RequestError,
+  ): Promise<void> {
     removeAbortListener(this.#lease.signal, this.#onLeaseEnd);
     try {
       void new PassedOptions(options, REQUEST_OPTIONS);

@@ -20,6 +20,7 @@ import { waitInQueue } from "./queue-watcher.ts";
 import type { Watches } from "../store/watch.ts";
 import { guard } from "./withdrawal.ts";
 import type { Writes } from "../store/writes.ts";
+import { rethrowToCaller } from "../runtime/caller-stack.ts";
 
 /** The parts of the client that locks and elections use. */
 export interface LockParts {
@@ -81,7 +82,7 @@ export function acquire(parts: LockParts, options: AcquireOptions): Promise<Hold
     const onUnwatched = (revision: number): void => guardLater(parts, holder, revision);
     const ticket = { key: holder.key, token: holder.token, onUnwatched };
     return judge(attempt, holder, await waitInQueue(parts, attempt, ticket, attempt.limits.signal));
-  });
+  }).catch(rethrowToCaller);
 }
 
 /** Null if this client would have to wait. Its key is gone by then, if it created one. */

@@ -12,6 +12,7 @@ import {
   type AcquireOptions,
   type LockParts,
 } from "./holder.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 export interface LockOptions {
   /**
@@ -48,7 +49,7 @@ export interface Lock extends AsyncDisposable {
    */
   readonly signal: AbortSignal;
   /** Releases the lock to the next waiter. */
-  release(options?: RequestOptions): Promise<void>;
+  release(options?: OrDefault<RequestOptions>): Promise<void>;
   /**
    * Like `release`, but waits for a second at most, and never rejects. If the request fails, the lock
    * is freed after its TTL.
@@ -64,7 +65,7 @@ const EMPTY_VALUE: Uint8Array = new Uint8Array(0);
 export async function lock(
   parts: LockParts,
   name: ByteSource,
-  options: LockOptions,
+  options: OrDefault<LockOptions>,
 ): Promise<Lock> {
   return new HeldLock(await acquire(parts, lockArgument(name, options, Infinity, ttlOf)));
 }
@@ -73,7 +74,7 @@ export async function lock(
 export async function tryLock(
   parts: LockParts,
   name: ByteSource,
-  options: LockOptions,
+  options: OrDefault<LockOptions>,
 ): Promise<Lock | null> {
   const holder = await tryAcquire(parts, lockArgument(name, options, parts.calls.timeoutMs));
   return holder === null ? null : new HeldLock(holder);
@@ -82,7 +83,7 @@ export async function tryLock(
 /** `timeoutMs` is the default timeout. @throws RequestError `invalid` or `tooLarge`. */
 export function lockArgument(
   name: ByteSource,
-  options: LockOptions,
+  options: OrDefault<LockOptions>,
   timeoutMs: number,
   readTtl: typeof ttlOf = strictTtlOf,
 ): AcquireOptions {
@@ -122,7 +123,7 @@ export class HeldLock implements Lock {
     return this.#holder.lease.signal;
   }
 
-  release(options: RequestOptions = {}): Promise<void> {
+  release(options: OrDefault<RequestOptions> = {}): Promise<void> {
     return this.#holder.lease.release(this.#holder.key, options);
   }
 

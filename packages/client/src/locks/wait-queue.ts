@@ -4,6 +4,7 @@ import type { Contenders, Queue } from "./contenders.ts";
 import type { Reads } from "../store/reads.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { WatchChange } from "../store/watch-options.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** How many contenders have their turn at once. */
 export interface Admission {
@@ -47,7 +48,7 @@ export class WaitQueue {
     reads: Reads,
     contenders: Contenders,
     admission: Admission,
-    options: RequestOptions,
+    options: OrDefault<RequestOptions>,
   ): Promise<WaitQueue> {
     const queue = await contenders.read(reads, options, admission.value !== null);
     return new WaitQueue(contenders, admission, queue);

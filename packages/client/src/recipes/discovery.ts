@@ -6,6 +6,7 @@ import { LiveMirror } from "./mirror.ts";
 import type { Mirror, MirrorEntry, MirrorOptions } from "./mirror-types.ts";
 import { servicePrefix } from "./registration.ts";
 import { frozen } from "./read-only.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** A registered instance of a service. */
 export interface ServiceInstance<Value = string> {
@@ -35,7 +36,7 @@ export interface Discovery<Value = string>
 export async function discover<Value>(
   parts: LockParts,
   service: string,
-  options: MirrorOptions<Value>,
+  options: OrDefault<MirrorOptions<Value>>,
 ): Promise<Discovery<Value>> {
   const prefix = servicePrefix(service);
   const mirror = new LiveMirror<Value>(parts, { prefix }, options, (record) => record.text());

@@ -3,12 +3,13 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
 import { limitsLeft, optionsOf } from "../store/call-scope.ts";
 import type { LockParts } from "../locks/holder.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** Null if the key does not exist, and Infinity if it has no lease. */
 export async function expiresInMs(
   { calls, reads, leases }: LockParts,
   key: ByteSource,
-  options: RequestOptions,
+  options: OrDefault<RequestOptions>,
 ): Promise<number | null> {
   const keyBytes = keyArgument(key);
   const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));

@@ -30,6 +30,7 @@ import type { LeaseId } from "@quorate/wire";
 import type { ListResult } from "../store/list.ts";
 import type { PutOptions } from "../store/write-options.ts";
 import type { TransactOptions } from "./transact.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** A key with its parsed and validated value. */
 export interface JsonRecord<Value> {
@@ -105,7 +106,7 @@ export class JsonValues<Value, Input = Value> {
   }
 
   /** Reads a key. */
-  async get(key: ByteSource, options: GetOptions = {}): Promise<JsonGetResult<Value>> {
+  async get(key: ByteSource, options: OrDefault<GetOptions> = {}): Promise<JsonGetResult<Value>> {
     const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_MISREADINGS);
     const known = Object.fromEntries(READ_OPTIONS.map((name) => [name, passed.get(name)]));
     // Unlike a get, a list returns the key's lease.
@@ -114,7 +115,7 @@ export class JsonValues<Value, Input = Value> {
   }
 
   /** Reads a set of keys into memory. */
-  async list(keys: Keys, options: JsonListOptions = {}): Promise<JsonListResult<Value>> {
+  async list(keys: Keys, options: OrDefault<JsonListOptions> = {}): Promise<JsonListResult<Value>> {
     const [onInvalid, others] = splitOptions(options);
     const listed = await this.#parts.reads.list(keys, others);
     const kvs = await Promise.all(listed.kvs.map((record) => this.#recordOf(record, onInvalid)));
@@ -122,7 +123,11 @@ export class JsonValues<Value, Input = Value> {
   }
 
   /** Sets a key. */
-  async put(key: ByteSource, value: Input, options: JsonPutOptions = {}): Promise<PutResult> {
+  async put(
+    key: ByteSource,
+    value: Input,
+    options: OrDefault<JsonPutOptions> = {},
+  ): Promise<PutResult> {
     const keyBytes = keyArgument(key);
     const text = losslessJson(value);
     const checked = this.#readBack(keyBytes, text);
@@ -139,7 +144,7 @@ export class JsonValues<Value, Input = Value> {
   async update(
     key: ByteSource,
     change: (current: Value | undefined) => Input | Promise<Input>,
-    options: JsonUpdateOptions = {},
+    options: OrDefault<JsonUpdateOptions> = {},
   ): Promise<Value> {
     const keyBytes = keyArgument(key);
     if (typeof change !== "function") {
@@ -162,7 +167,7 @@ export class JsonValues<Value, Input = Value> {
    *
    * @throws RequestError `invalid`, or `closed`.
    */
-  watch(keys: Keys, options: JsonWatchOptions = {}): Watch<JsonChange<Value>> {
+  watch(keys: Keys, options: OrDefault<JsonWatchOptions> = {}): Watch<JsonChange<Value>> {
     const [onInvalid, others] = splitOptions(options);
     const watch = this.#parts.watches.watch(keys, others);
     return new MappedWatch(watch, (change) => this.#changeOf(change, onInvalid));
@@ -212,7 +217,7 @@ export class JsonValues<Value, Input = Value> {
 }
 
 /** Separates `onInvalid` from the options that the read itself validates. */
-function splitOptions<Options extends InvalidValueOptions>(
+function splitOptions<Options extends OrDefault<InvalidValueOptions>>(
   options: Options,
 ): [OnInvalid, Omit<Options, "onInvalid">] {
   if (typeof options !== "object" || options === null || !("onInvalid" in options)) {

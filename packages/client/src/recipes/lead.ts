@@ -14,6 +14,7 @@ import {
 import { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
 import { awaitDisposal } from "../store/disposal.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 export interface LeadOptions {
   /** How long the leadership outlives a dead leader, in ms. At least 2,000; default 10,000. */
@@ -47,7 +48,7 @@ export async function lead(
   parts: LockParts,
   { name, value }: { readonly name: ByteSource; readonly value: ByteSource },
   work: LeaderWork,
-  options: LeadOptions,
+  options: OrDefault<LeadOptions>,
 ): Promise<void> {
   if (typeof work !== "function") throw invalidArgument("work", work, "a function");
   const passed = new PassedOptions(options, LEAD_OPTIONS, LEAD_MISREADINGS);

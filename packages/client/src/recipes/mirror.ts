@@ -32,6 +32,7 @@ import { Upkeep } from "./upkeep.ts";
 import type { StackTimer } from "@quorate/wire/net";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 const MIRROR_OPTIONS = [...LIMIT_OPTIONS, "json", "onStateChange"];
 /** A watch that finds no connection at all reports nothing, so its opening has a deadline. */
@@ -50,7 +51,7 @@ const DONE: IteratorReturnResult<undefined> = Object.freeze({ done: true, value:
 export async function mirror<Value>(
   parts: LockParts,
   keys: Keys,
-  options: MirrorOptions<Value>,
+  options: OrDefault<MirrorOptions<Value>>,
 ): Promise<Mirror<Value>> {
   const selected = keysOf(keysArgument(keys, options));
   return await new LiveMirror<Value>(parts, selected, options, (record) => record).start();
@@ -75,7 +76,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
   constructor(
     parts: LockParts,
     keys: Keys,
-    options: MirrorOptions<Value>,
+    options: OrDefault<MirrorOptions<Value>>,
     plain: Decoder<unknown>,
   ) {
     const range = keysArgument(keys);

@@ -25,6 +25,7 @@ import { ttlArgument } from "../store/ttl-leases.ts";
 import { Upkeep } from "./upkeep.ts";
 import { awaitDisposal } from "../store/disposal.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** Keeps instances apart from the contenders of a lock or an election with the service's name. */
 const ROOT = "services/";
@@ -93,7 +94,7 @@ export async function register(
   parts: LockParts,
   service: string,
   value: ByteSource,
-  options: RegisterOptions,
+  options: OrDefault<RegisterOptions>,
 ): Promise<Registration> {
   const passed = new PassedOptions(options, REGISTER_OPTIONS, REGISTER_MISREADINGS);
   return await new LiveRegistration(parts, servicePrefix(service), value, passed).start();
@@ -160,7 +161,7 @@ class LiveRegistration implements Registration {
     return this;
   }
 
-  update(value: ByteSource, options?: RequestOptions): Promise<void> {
+  update(value: ByteSource, options?: OrDefault<RequestOptions>): Promise<void> {
     return orRejected(() => {
       const wanted = { value: valueArgument(value), version: this.#wanted.version + 1 };
       const limits = this.#parts.calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
@@ -180,7 +181,7 @@ class LiveRegistration implements Registration {
     });
   }
 
-  async deregister(options: RequestOptions = {}): Promise<void> {
+  async deregister(options: OrDefault<RequestOptions> = {}): Promise<void> {
     const { calls, leases } = this.#parts;
     calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
     this.#upkeep.end(null);

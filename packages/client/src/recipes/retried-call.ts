@@ -13,6 +13,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import { CallScope } from "../store/call-scope.ts";
 import { quotedKey } from "./decoder.ts";
 import { KeyQueue, type Turn } from "./key-queue.ts";
+import { rethrowToCaller } from "../runtime/caller-stack.ts";
 
 export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttempts"];
 
@@ -145,7 +146,7 @@ export class RetriedCall {
         return outcome.result;
       }
     } catch (error) {
-      throw this.#failure(error);
+      return rethrowToCaller(this.#failure(error));
     } finally {
       this.#endTurn("failed");
       this.#place?.leave();

@@ -10,6 +10,7 @@ import {
   type LockParts,
 } from "../locks/holder.ts";
 import { type HeldWork, whileHeld } from "./with-lock.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
  * One of a semaphore's permits, held like a {@link Lock}. Tokens increase in the order in which permits
@@ -24,21 +25,21 @@ export type Permit = Lock;
 export interface Semaphore {
   readonly limit: number;
   /** Waits for a permit. */
-  acquire(options?: LockOptions): Promise<Permit>;
+  acquire(options?: OrDefault<LockOptions>): Promise<Permit>;
   /** Takes a permit if one is free. Otherwise resolves with null, and leaves no key behind. */
-  tryAcquire(options?: LockOptions): Promise<Permit | null>;
+  tryAcquire(options?: OrDefault<LockOptions>): Promise<Permit | null>;
   /**
    * Calls `work` with a permit, and then releases it, even if `work` throws. Rejects with
    * `leaseNotFound` if the permit was lost before `work` ended.
    */
-  withPermit<Result>(work: HeldWork<Result>, options?: LockOptions): Promise<Result>;
+  withPermit<Result>(work: HeldWork<Result>, options?: OrDefault<LockOptions>): Promise<Result>;
 }
 
 /** @throws RequestError `invalid` or `tooLarge`. */
 export function createSemaphore(parts: LockParts, name: ByteSource, limit: number): Semaphore {
   const { name: ownName } = new Contenders(name);
   const value = limitValue(wholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER));
-  const permitArgument = (options: LockOptions, timeoutMs: number): AcquireOptions => ({
+  const permitArgument = (options: OrDefault<LockOptions>, timeoutMs: number): AcquireOptions => ({
     ...lockArgument(ownName, options, timeoutMs),
     kind: "permit",
     value,

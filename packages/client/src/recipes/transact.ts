@@ -23,6 +23,7 @@ import type { Branches } from "../store/transaction.ts";
 import { quotedKey } from "./decoder.ts";
 import { nameOf, TxReads } from "./tx-reads.ts";
 import { ttlOption } from "../store/ttl-leases.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** No cluster allows more conditions or operations. The leader checks its own `max-txn-ops`. */
 const STEPS_MAX: number = LIMITS.longTransactionOperations.value;
@@ -65,9 +66,12 @@ export interface Tx {
    * Reads a set of keys, in key order. The transaction conflicts with any change to the set, except
    * to keys that `limit` cut off.
    */
-  list(keys: Keys, options?: TxListOptions): Promise<{ readonly kvs: readonly StoredRecord[] }>;
+  list(
+    keys: Keys,
+    options?: OrDefault<TxListOptions>,
+  ): Promise<{ readonly kvs: readonly StoredRecord[] }>;
   /** Sets a key when the transaction commits. */
-  put(key: ByteSource, value: ByteSource, options?: TxPutOptions): void;
+  put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void;
   /** Deletes a key when the transaction commits. */
   delete(key: ByteSource): void;
 }
@@ -75,7 +79,7 @@ export interface Tx {
 export async function transact<Result>(
   parts: LockParts,
   run: (tx: Tx) => Result | Promise<Result>,
-  options: TransactOptions,
+  options: OrDefault<TransactOptions>,
 ): Promise<Result> {
   if (typeof run !== "function") throw invalidArgument("transaction", run, "a function of tx");
   const call = new RetriedCall(parts.calls, new PassedOptions(options, TRANSACT_OPTIONS));
@@ -148,7 +152,7 @@ class TxAttempt implements Tx {
 
   async list(
     keys: Keys,
-    options?: TxListOptions,
+    options?: OrDefault<TxListOptions>,
   ): Promise<{ readonly kvs: readonly StoredRecord[] }> {
     this.#requireOpen();
     const limit = limitOption(options);
@@ -165,7 +169,7 @@ class TxAttempt implements Tx {
     return { kvs: limit === 0 ? kvs : kvs.slice(0, limit) };
   }
 
-  put(key: ByteSource, value: ByteSource, options?: TxPutOptions): void {
+  put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void {
     this.#requireOpen();
     const [keyBytes, valueBytes] = [keyArgument(key), valueArgument(value)];
     let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_MISREADINGS));
@@ -256,7 +260,7 @@ function refuseOptions(options: unknown): void {
 }
 
 /** 0: no limit. Any other option of `client.list` would be ignored, and give a wrong result. */
-function limitOption(options: TxListOptions | undefined): number {
+function limitOption(options: OrDefault<TxListOptions> | undefined): number {
   const limit = new PassedOptions(options, ["limit"]).count("limit", 0) ?? 0;
   const other = Object.keys(options ?? {}).find((name) => name !== "limit");
   if (other === undefined) return limit;

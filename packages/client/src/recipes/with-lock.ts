@@ -5,6 +5,7 @@ import { type Lock, lockArgument, type LockOptions } from "../locks/lock.ts";
 import { describeHolder, revealKey, acquire, type Holder } from "../locks/holder.ts";
 import type { AcquireOptions, LockParts } from "../locks/holder.ts";
 import { keyLost } from "../locks/withdrawal.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** What a function knows about the lock or permit under which it runs. */
 export type Holding = Pick<Lock, "key" | "token" | "signal">;
@@ -16,7 +17,7 @@ export async function withLock<Result>(
   parts: LockParts,
   name: ByteSource,
   work: HeldWork<Result>,
-  options: LockOptions,
+  options: OrDefault<LockOptions>,
 ): Promise<Result> {
   return await whileHeld(parts, lockArgument(name, options, Infinity), work);
 }

@@ -3,6 +3,7 @@
  * So all calls share one listener per signal, which leaves the limit of a program's own signal as it is.
  */
 import { setMaxListeners } from "node:events";
+import { inThisContext } from "./async-context.ts";
 
 interface Subscribers {
   readonly listeners: Set<() => void>;
@@ -39,6 +40,7 @@ export function removeAbortListener(signal: AbortSignal | null, listener: () => 
 /** For a signal that programs receive, and may pass to any number of their own timers and requests. */
 export function publicAbortController(): AbortController {
   const controller = new AbortController();
+  controller.abort = inThisContext(controller.abort.bind(controller));
   try {
     setMaxListeners(Infinity, controller.signal);
   } catch {

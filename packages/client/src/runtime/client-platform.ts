@@ -1,4 +1,5 @@
 import { type NetworkStack, systemStack } from "@quorate/wire/net";
+import { inThisContext } from "./async-context.ts";
 
 /** The client's access to the network, time and randomness. A simulator supplies its own. */
 export interface ClientPlatform {
@@ -20,7 +21,12 @@ export interface ClientPlatform {
 
 /** The real network, clock and random source. */
 export const systemPlatform: ClientPlatform = {
-  stack: systemStack,
+  // Sockets and timers are shared, and outlive the request that happened to create them.
+  stack: {
+    ...systemStack,
+    connect: inThisContext((...args) => systemStack.connect(...args)),
+    after: inThisContext((...args) => systemStack.after(...args)),
+  },
   random: () => Math.random(),
   // The id needs no cryptographic strength, and loading `node:crypto` takes longer than a request.
   newBootId: () => `${process.pid}-${randomDigits()}${randomDigits()}`,

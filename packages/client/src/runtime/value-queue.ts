@@ -1,4 +1,5 @@
 import { type Deferred, deferred } from "@quorate/wire/net";
+import { rejectionForCaller } from "./caller-stack.ts";
 
 /** A value and its approximate size in memory. */
 interface Queued<Value> {
@@ -111,7 +112,7 @@ export class ValueQueue<Value> {
   #ending(): Promise<IteratorResult<Value, undefined>> {
     const error = this.#error;
     this.#error = null;
-    if (error !== null) return Promise.reject(error);
+    if (error !== null) return rejectionForCaller(error);
     return Promise.resolve({ done: true, value: undefined });
   }
 }

@@ -17,6 +17,7 @@ import { PassedOptions } from "../arguments/options-argument.ts";
 import { type CurrentCredentials, securityOf } from "./client-security.ts";
 import type { Credentials } from "./credentials.ts";
 import { AnswerError } from "../runtime/request-error.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** One object for each set of credentials, so that their connections share a TLS context. */
 const materials = new WeakMap<Credentials, TlsMaterial>();
@@ -82,7 +83,7 @@ export class ClientDialer extends Dialer {
 }
 
 /** A dialer with a client's credentials, for connections that need no client. @throws RequestError `invalid`. */
-export function dialerFor(options: SecurityOptions): Dialer {
+export function dialerFor(options: OrDefault<SecurityOptions>): Dialer {
   return new ClientDialer(systemStack, securityOf(new PassedOptions(options, []), {}), null);
 }
 

@@ -7,6 +7,8 @@ import { checkPem, credentialsInPem } from "./pem-credentials.ts";
 
 const FILE_MAX_BYTES: number = 1024 * 1024;
 const PATH_MAX_UNITS = 400;
+/** It begins at a root or a dot, or ends with a file type. No encoding of a key does. */
+const PATH_SHAPE = /^(?:[/.~]|[a-z]:\\)|\.[a-z]{2,5}\s*$/iu;
 
 const FILE_PROBLEMS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
@@ -71,7 +73,11 @@ export function sourceOfCredentials(given: unknown): CredentialsSource {
   if (typeof given === "string" && !isContents(given)) {
     if (given.trim() === "") throw unusable("credentials", "the path is empty");
     const path = absolute(given.trim());
-    return new CredentialsSource(() => readCredentials(path), [path]);
+    // Made absolute, a secret would look like a path.
+    return new CredentialsSource(
+      () => readCredentials(existsSync(path) || PATH_SHAPE.test(given) ? path : given),
+      [path],
+    );
   }
   return new CredentialsSource(() => {
     if (typeof given === "string") return readCredentials(given);
@@ -96,7 +102,10 @@ export function sourceOfTls(given: unknown): CredentialsSource {
   const other = Object.keys(fields).find((name) => !TLS_FIELDS.includes(name));
   if (other !== undefined) {
     const why = "a node is always verified, by the name in its certificate";
-    throw unusable("tls", `only ca, cert and key have an effect, not ${nameOfFile(other)}; ${why}`);
+    throw unusable(
+      "tls",
+      `only ca, cert and key have an effect, not ${visibleText(other)}; ${why}`,
+    );
   }
   const paths: string[] = [];
   const [ca = null, certificate = null, key = null] = TLS_FIELDS.map((name) => {
@@ -170,9 +179,12 @@ export function isContents(pathOrContents: string): boolean {
   return /^\s*\{|-----BEGIN /u.test(pathOrContents);
 }
 
-/** How errors name a file. A very long "path" is probably an encoded secret, and is not shown. */
+/** How errors name a file. What looks like no path may be an encoded key or a password, and is not shown. */
 function nameOfFile(path: string): string {
-  return path.length > PATH_MAX_UNITS ? "the credentials file" : visibleText(path);
+  const isPath = path.length <= PATH_MAX_UNITS && PATH_SHAPE.test(path) && !/\n./u.test(path);
+  return isPath || existsSync(path)
+    ? visibleText(path)
+    : "the given path (not shown, in case it is a secret)";
 }
 
 /** Expands a `~` that no shell has expanded. */

@@ -9,6 +9,7 @@ import { LoopStream } from "../runtime/loop-stream.ts";
 import { historyChangedError } from "../runtime/request-error.ts";
 import { type Keys, keysArgument } from "../values/keys.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** Selects changes and their order. `timeoutMs` applies to each request. */
 export interface HistoryOptions extends RequestOptions {
@@ -54,7 +55,7 @@ const OPTIONS = [...LIMIT_OPTIONS, "fromRevision", "toRevision", "limit", "order
 export function readHistory(
   calls: ClientCalls,
   keys: Keys,
-  options: HistoryOptions,
+  options: OrDefault<HistoryOptions>,
 ): HistoryStream {
   const range = keysArgument(keys, options);
   const passed = new PassedOptions(options, OPTIONS);
@@ -72,7 +73,7 @@ export function readHistory(
 export function revisionAt(
   calls: ClientCalls,
   time: Date,
-  options: RequestOptions,
+  options: OrDefault<RequestOptions>,
 ): Promise<number> {
   if (!isDate(time) || Number.isNaN(time.getTime())) {
     throw invalidArgument("time", time, "a valid Date");

@@ -24,6 +24,7 @@ import {
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 import { limitsLeft } from "./call-scope.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** A grant that has taken this fraction of its TTL is followed by a keep-alive before it returns. */
 const STALE_FRACTION = 1 / 2;
@@ -61,7 +62,7 @@ export class LeaseCalls {
     return !this.#held.isEmpty;
   }
 
-  async grant(ttlMs: number, options: GrantLeaseOptions): Promise<ClientLease> {
+  async grant(ttlMs: number, options: OrDefault<GrantLeaseOptions>): Promise<ClientLease> {
     const wantedMs = ttlArgument(ttlMs);
     // Otherwise a put's `lease`, in options that both calls share, would count as a typo of it.
     const chosen = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
@@ -130,7 +131,7 @@ export class LeaseCalls {
     }
   }
 
-  async revoke(lease: LeaseReference, options: RequestOptions): Promise<void> {
+  async revoke(lease: LeaseReference, options: OrDefault<RequestOptions>): Promise<void> {
     const leaseId = leaseArgument("lease", lease);
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
     this.#held.end(leaseId, "was given up by this client");
@@ -151,7 +152,10 @@ export class LeaseCalls {
     }
   }
 
-  async keepAlive(lease: LeaseReference, options: RequestOptions): Promise<number | null> {
+  async keepAlive(
+    lease: LeaseReference,
+    options: OrDefault<RequestOptions>,
+  ): Promise<number | null> {
     const leaseId = leaseArgument("lease", lease);
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
     const { ttlMs } = await this.#calls.call(
@@ -166,7 +170,10 @@ export class LeaseCalls {
     return ttlMs === 0 ? null : ttlMs;
   }
 
-  async timeToLive(lease: LeaseReference, options: TimeToLiveOptions): Promise<TimeToLive> {
+  async timeToLive(
+    lease: LeaseReference,
+    options: OrDefault<TimeToLiveOptions>,
+  ): Promise<TimeToLive> {
     const leaseId = leaseArgument("lease", lease);
     const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keys"]);
     const wantsKeys = passed.flag("keys", false);
@@ -190,7 +197,7 @@ export class LeaseCalls {
     }
   }
 
-  list(options: RequestOptions): Promise<readonly LeaseId[]> {
+  list(options: OrDefault<RequestOptions>): Promise<readonly LeaseId[]> {
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
     return this.#calls.call(
       0,

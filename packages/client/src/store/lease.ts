@@ -9,6 +9,7 @@ import { afterLong } from "../runtime/long-timer.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
 import { awaitDisposal } from "./disposal.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** The fraction of the TTL after which a keep-alive is sent. */
 const KEEP_ALIVE_FRACTION = 1 / 3;
@@ -54,9 +55,9 @@ export interface Lease extends AsyncDisposable {
    * Ends the lease and deletes its keys atomically. Also resolves if the lease has already ended.
    * If the call fails, the lease is no longer kept alive, and the call can be retried.
    */
-  revoke(options?: RequestOptions): Promise<void>;
+  revoke(options?: OrDefault<RequestOptions>): Promise<void>;
   /** The remaining time, according to the cluster. */
-  timeToLive(options?: TimeToLiveOptions): Promise<TimeToLive>;
+  timeToLive(options?: OrDefault<TimeToLiveOptions>): Promise<TimeToLive>;
   /**
    * Like `revoke`, but waits for a second at most, and never rejects. If the request fails, the lease
    * expires after its TTL.
@@ -81,8 +82,8 @@ export interface GrantedLease extends Renewal {
 
 /** The requests that a lease makes through its client. */
 interface LeaseRequests {
-  revoke(id: LeaseId, options: RequestOptions): Promise<void>;
-  timeToLive(id: LeaseId, options: TimeToLiveOptions): Promise<TimeToLive>;
+  revoke(id: LeaseId, options: OrDefault<RequestOptions>): Promise<void>;
+  timeToLive(id: LeaseId, options: OrDefault<TimeToLiveOptions>): Promise<TimeToLive>;
 }
 
 export class ClientLease implements Lease, ClientPart {
@@ -127,7 +128,7 @@ export class ClientLease implements Lease, ClientPart {
     return this.#hasTimedOut;
   }
 
-  revoke(options: RequestOptions = {}): Promise<void> {
+  revoke(options: OrDefault<RequestOptions> = {}): Promise<void> {
     this.#revoked ??= this.#leases.revoke(this.id, options).catch((error: unknown) => {
       this.#revoked = null;
       throw error;
@@ -137,7 +138,7 @@ export class ClientLease implements Lease, ClientPart {
     return this.#revoked;
   }
 
-  timeToLive(options: TimeToLiveOptions = {}): Promise<TimeToLive> {
+  timeToLive(options: OrDefault<TimeToLiveOptions> = {}): Promise<TimeToLive> {
     return this.#leases.timeToLive(this.id, options);
   }
 

@@ -23,6 +23,7 @@ import {
   transactionArgument,
   type TransactionOutcome,
 } from "./transaction.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** Options of a put that also apply inside a transaction. */
 export interface PutChoices {
@@ -66,7 +67,11 @@ export interface DeleteAnswer {
 export const PUT_CHOICES: readonly string[] = ["lease", "ignoreLease", "ignoreValue", "prevKv"];
 
 /** Sets a key. */
-export function put(key: ByteSource, value: ByteSource, options?: PutChoices): Step<PutAnswer> {
+export function put(
+  key: ByteSource,
+  value: ByteSource,
+  options?: OrDefault<PutChoices>,
+): Step<PutAnswer> {
   const passed = new PassedOptions(options, PUT_CHOICES, PUT_STEP_MISREADINGS);
   return putStep(keyArgument(key), valueArgument(value), passed);
 }
@@ -106,7 +111,7 @@ export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId):
 }
 
 /** Reads keys. It sees the changes made by earlier steps. */
-export function list(keys: Keys, options?: SelectOptions): Step<ListAnswer> {
+export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListAnswer> {
   const passed = new PassedOptions(options, SELECT_OPTIONS, SELECT_MISREADINGS);
   const selection = selectionArgument(keysArgument(keys, options), passed);
   return new Step(rangeOperation(selection), (answer) =>
@@ -115,7 +120,7 @@ export function list(keys: Keys, options?: SelectOptions): Step<ListAnswer> {
 }
 
 /** Deletes keys. */
-export function deleteRange(keys: Keys, options?: DeleteChoices): Step<DeleteAnswer> {
+export function deleteRange(keys: Keys, options?: OrDefault<DeleteChoices>): Step<DeleteAnswer> {
   const passed = new PassedOptions(options, ["prevKv"], DELETE_RANGE_MISREADINGS);
   return deleteStep(keysArgument(keys, options), passed);
 }

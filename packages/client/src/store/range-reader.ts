@@ -11,6 +11,7 @@ import { historyChangedError } from "../runtime/request-error.ts";
 import type { Reading } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { callRequest } from "../connection/call-request.ts";
+import { rethrowToCaller } from "../runtime/caller-stack.ts";
 
 /**
  * Streams any number of records in key order, all read at the same revision. At most two replies
@@ -53,7 +54,7 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
     let coming: Promise<RangeReply> | null = this.#ask(selection, signal);
     const { lineage } = this.#calls.context.nodes;
     while (coming !== null) {
-      const part: RangeReply = await coming;
+      const part: RangeReply = await coming.catch(rethrowToCaller);
       if (lineage.endedBy !== null) {
         throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
       }

@@ -21,6 +21,7 @@ import {
 } from "./range-options.ts";
 import { RangeReader, type RecordStream } from "./range-reader.ts";
 import { storedValue, type StoredValue } from "../values/stored-record.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** The result of reading one key. */
 export interface ValueResult extends GetResult {
@@ -35,7 +36,7 @@ export class Reads {
     this.#calls = calls;
   }
 
-  get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
+  get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<ValueResult> {
     const keyBytes = oneKeyArgument(key, "list");
     const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_MISREADINGS);
     const { consistency, maxStalenessMs, pinnedTo } = readingArgument(
@@ -67,7 +68,7 @@ export class Reads {
     return { found: found === null ? null : storedValue(found), revision, appliedIndex, ageMs };
   };
 
-  list(keys: Keys, options: ListOptions): Promise<ListResult> {
+  list(keys: Keys, options: OrDefault<ListOptions>): Promise<ListResult> {
     const range = keysArgument(keys, options);
     const passed = new PassedOptions(options, LIST_OPTIONS, LIST_MISREADINGS);
     const selection = selectionArgument(range, passed);
@@ -79,7 +80,7 @@ export class Reads {
     );
   }
 
-  range(keys: Keys, options: RangeOptions): RecordStream {
+  range(keys: Keys, options: OrDefault<RangeOptions>): RecordStream {
     const range = keysArgument(keys, options);
     const passed = new PassedOptions(options, RANGE_OPTIONS, RANGE_MISREADINGS);
     const selection = selectionArgument(range, passed);
@@ -88,11 +89,11 @@ export class Reads {
     return new RangeReader(this.#calls, { selection, reading, limits });
   }
 
-  history(keys: Keys, options: HistoryOptions): HistoryStream {
+  history(keys: Keys, options: OrDefault<HistoryOptions>): HistoryStream {
     return readHistory(this.#calls, keys, options);
   }
 
-  revisionAt(time: Date, options: RequestOptions): Promise<number> {
+  revisionAt(time: Date, options: OrDefault<RequestOptions>): Promise<number> {
     return revisionAt(this.#calls, time, options);
   }
 }

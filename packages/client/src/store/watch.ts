@@ -17,6 +17,7 @@ import { WATCH_MISREADINGS } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
 import { type Keys, keysArgument } from "../values/keys.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** Limits on unread changes, per watch and per client. */
 const UNREAD_MAX_BYTES: number = 1024 * 1024;
@@ -391,7 +392,7 @@ export class Watches {
    *   nothing else would stop a contender that cannot see its key.
    * @throws RequestError `invalid` or `closed`.
    */
-  watch(keys: Keys, options: WatchOptions, at: "leader" | "any" = "any"): Watch {
+  watch(keys: Keys, options: OrDefault<WatchOptions>, at: "leader" | "any" = "any"): Watch {
     const range = keysArgument(keys, options);
     const passed = new PassedOptions(options, WATCH_OPTIONS, WATCH_MISREADINGS);
     const { endpoints } = this.#calls.context.nodes;

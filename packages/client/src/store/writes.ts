@@ -37,6 +37,7 @@ import type {
   PutOptions,
   UnchangedSince,
 } from "./write-options.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 
 /** The options that a plain Put request cannot express. */
 const PUT_EXTRAS = [...PUT_CHOICES, "ttlMs"];
@@ -55,7 +56,7 @@ export class Writes {
     this.#calls = calls;
   }
 
-  put(key: ByteSource, value: ByteSource, options?: PutOptions): Promise<PutResult> {
+  put(key: ByteSource, value: ByteSource, options?: OrDefault<PutOptions>): Promise<PutResult> {
     const keyBytes = keyArgument(key);
     const valueBytes = valueArgument(value);
     const passed = new PassedOptions(options, PUT_OPTIONS, PUT_MISREADINGS);
@@ -92,7 +93,7 @@ export class Writes {
     return { index, term, revision, created };
   };
 
-  delete(key: ByteSource, options: DeleteOptions): Promise<DeleteResult> {
+  delete(key: ByteSource, options: OrDefault<DeleteOptions>): Promise<DeleteResult> {
     const keyBytes = oneKeyArgument(key, "deleteRange");
     const passed = new PassedOptions(options, DELETE_OPTIONS, DELETE_MISREADINGS);
     const ifRevision = passed.count("ifRevision", 0);
@@ -113,7 +114,10 @@ export class Writes {
     );
   }
 
-  async deleteRange(keys: Keys, options: DeleteRangeOptions): Promise<DeleteRangeResult> {
+  async deleteRange(
+    keys: Keys,
+    options: OrDefault<DeleteRangeOptions>,
+  ): Promise<DeleteRangeResult> {
     const passed = new PassedOptions(options, DELETE_RANGE_OPTIONS, DELETE_RANGE_MISREADINGS);
     const step = deleteStep(keysArgument(keys, options), passed);
     const changed = await this.#change("delete", [], [step], this.#calls.limitsOf(passed));
@@ -126,7 +130,7 @@ export class Writes {
     unchangedSince: UnchangedSince,
     key: ByteSource,
     value: ByteSource,
-    options: ConditionalPutOptions,
+    options: OrDefault<ConditionalPutOptions>,
   ): Promise<ConditionalPutResult> {
     const keyBytes = keyArgument(key);
     const passed = new PassedOptions(options, CONDITIONAL_OPTIONS, VALUE_MISREADINGS);
@@ -143,14 +147,14 @@ export class Writes {
 
   txn<Success extends Steps, Failure extends Steps>(
     branches: Branches<Success, Failure>,
-    options: RequestOptions,
+    options: OrDefault<RequestOptions>,
   ): Promise<TransactionResult<Success, Failure>> {
     const passed = new PassedOptions(options, UNCONDITIONAL_OPTIONS, UNCONDITIONAL_MISREADINGS);
     refuseMixedUp(branches, options);
     return this.#run("transaction", branches, this.#calls.limitsOf(passed));
   }
 
-  compact(revision: number, options: RequestOptions): Promise<CompactResult> {
+  compact(revision: number, options: OrDefault<RequestOptions>): Promise<CompactResult> {
     const compactRevision = wholeNumber("revision", revision, 0, Number.MAX_SAFE_INTEGER);
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
     return this.#calls.write(0, limits, (session) =>
@@ -165,7 +169,7 @@ export class Writes {
     );
   }
 
-  apply(command: ByteSource, options: RequestOptions): Promise<Uint8Array> {
+  apply(command: ByteSource, options: OrDefault<RequestOptions>): Promise<Uint8Array> {
     const bytes = valueArgument(command, "command");
     const limits = this.#calls.limitsOf(new PassedOptions(options, UNCONDITIONAL_OPTIONS));
     return this.#calls.write(bytes.byteLength, limits, (operation) => ({
