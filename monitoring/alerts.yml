@@ -54,7 +54,7 @@ groups:
             ) unless on (job, instance) quorate_node_waiting == 1
           )
             unless on (job) rate(quorate_requests_total{
-              type=~"(etcd.)?(Get|Range|Put|Delete|DeleteRange|Txn|Apply|Watch|Lease.*|Lock|Unlock|Campaign|Proclaim|Leader)",
+              type=~"(etcd.)?(Get|Range|Put|Delete|DeleteRange|Txn|Apply|Query|Watch|Lease.*|Lock|Unlock|Campaign|Proclaim|Leader)",
               code=~"ok|conditionFailed"
             }[2m]) > 0
             unless on (job) quorate_store_watches > 0

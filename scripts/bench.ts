@@ -4,6 +4,7 @@ import "./terminal/closed-output.ts";
 import { execFileSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
+import { type ApplicationPlan, benchApplication } from "./bench/application.ts";
 import { CeilingSystem } from "./bench/ceiling-system.ts";
 import { cloneAt } from "./bench/commit-clone.ts";
 import { EtcdApiSystem } from "./bench/etcd-api-system.ts";
@@ -40,6 +41,8 @@ ${NAMES.join(" ")}
   --follower <what> instead, run this clone and a commit or another built clone as followers of one
                     leader, and compare their CPU time; exit 1 if the ratio is below 0.95; default:
                     put-256, and 4 rounds
+  --application     instead, measure a custom state machine's commands and queries beside puts and
+                    gets, from 256 clients on one cluster
   --secure          run this clone with TLS and permission checks, under an ordinary user's load,
                     and compare it with itself in plaintext
   --etcd-api        load each clone through its etcd API, with the same Go client as etcd; only this
@@ -81,12 +84,13 @@ interface FollowerOptions extends FollowerPlan {
 }
 
 /** Returns null for `--help`. @throws UsageError */
-function readArguments(): BenchOptions | FollowerOptions | null {
+function readArguments(): BenchOptions | FollowerOptions | ApplicationPlan | null {
   const { values, positionals } = parseOptions({
     allowPositionals: true,
     options: {
       against: { type: "string", multiple: true, default: [] },
       follower: { type: "string" },
+      application: { type: "boolean", default: false },
       secure: { type: "boolean", default: false },
       "etcd-api": { type: "boolean", default: false },
       rounds: { type: "string" },
@@ -104,11 +108,22 @@ function readArguments(): BenchOptions | FollowerOptions | null {
     throw new UsageError(`unknown workload "${unknown}"; choose from ${NAMES.join(", ")}`);
   }
   const basePort = wholeNumber("base-port", values["base-port"], 1, 65_535);
-  if (values.follower !== undefined) {
-    const { against, secure, tables, json } = values;
-    if (against.length > 0 || secure || values["etcd-api"] || tables || json !== undefined) {
-      throw new UsageError("--follower takes only workloads, --rounds and --base-port");
+  const { against, secure, tables, json } = values;
+  const compares = [
+    against.length > 0,
+    secure,
+    values["etcd-api"],
+    tables,
+    json !== undefined,
+  ].includes(true);
+  if (values.application) {
+    if (compares || positionals.length > 0 || values.follower !== undefined) {
+      throw new UsageError("--application takes only --rounds and --base-port");
     }
+    return { clone: ROOT, basePort, rounds: wholeNumber("rounds", values.rounds ?? "3", 1) };
+  }
+  if (values.follower !== undefined) {
+    if (compares) throw new UsageError("--follower takes only workloads, --rounds and --base-port");
     const rounds = followerRounds(values.rounds);
     return { ...followerOptions(values.follower, positionals), ours: ROOT, basePort, rounds };
   }
@@ -201,6 +216,10 @@ async function main(): Promise<number> {
   const asked = readArguments();
   if (asked === null) return printHelp(HELP);
   if ("theirs" in asked) return await benchFollowers(asked);
+  if ("clone" in asked) {
+    process.stdout.write(`${await benchApplication(asked)}\n`);
+    return 0;
+  }
   const unsynced = asked.checksSyncs ? findUnsyncedAnswers(ROOT) : null;
   if (unsynced !== null) {
     process.stderr.write(`${unsynced}error: could not confirm that replies wait for fsync\n`);

@@ -51,6 +51,10 @@ export class Operations {
         return client.get(READ_KEY);
       case "getStale":
         return client.get(READ_KEY, { consistency: "stale", endpoint });
+      case "command":
+        return client.apply(this.#value);
+      case "query":
+        return client.query(READ_KEY);
       case "watch":
         return this.#putWatched(client, keyOf(number));
       case "lock":

@@ -8,6 +8,8 @@ export interface Workload {
     | "put"
     | "get"
     | "getStale"
+    | "command"
+    | "query"
     | "watch"
     | "lock"
     | "txn"
@@ -96,6 +98,19 @@ function row(
       : { warmUp: 30 * total, warmUpMaxMs: 10_000 };
   return { name, title, operation, connections, clients, ...warmUp, total, valueBytes: 256 };
 }
+
+/** For `--application`. They share a cluster, which stays warm, so they can be short. */
+export const APPLICATION_WORKLOADS: readonly Workload[] = (
+  ["put", "command", "get", "query"] as const
+).map((operation) => {
+  const total = operation === "put" || operation === "command" ? 40_000 : 120_000;
+  const workload = row(`${operation}-256`, `${operation}, 256 clients`, operation, [
+    16,
+    256,
+    total,
+  ]);
+  return Object.assign(workload, { warmUp: total, warmUpMaxMs: 2000 });
+});
 
 export const WORKLOADS: readonly Workload[] = [
   // V8 compiles the path of a put anew after about 16,000 of them, which takes a processor for seconds.

@@ -159,3 +159,4 @@ export type { RegisterOptions, Registration, RegistrationState } from "./recipes
 export type * from "./revert/revert-types.ts";
 export type { OrDefault } from "./arguments/or-default.ts";
 export type { ConnectionError } from "@quorate/wire/net";
+export type { QueryOptions } from "./store/query.ts";

@@ -56,6 +56,7 @@ import { untilNewMembers } from "./admin/member-change.ts";
 import { limitsLeft } from "./store/call-scope.ts";
 import { awaitDisposal } from "./store/disposal.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
+import { queryApplication, type QueryOptions } from "./store/query.ts";
 import { Reads } from "./store/reads.ts";
 import type { LockParts } from "./locks/holder.ts";
 import { Watches } from "./store/watch.ts";
@@ -187,6 +188,15 @@ export class QuorateClient extends KeySpace {
    */
   apply(command: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<Uint8Array> {
     return orRejected(() => this.#parts.writes.apply(command, options));
+  }
+
+  /**
+   * Reads the application state machine, without a log entry. It is linearizable unless you ask for a
+   * stale read. Resolves with null if the application has no answer, or still none after `waitMs`.
+   * Fails with `invalid` if the application's `query` throws.
+   */
+  query(query: ByteSource, options: QueryOptions = {}): Promise<Uint8Array | null> {
+    return orRejected(() => queryApplication(this.#calls, query, options));
   }
 
   /** Discards the history before `revision`, which becomes the oldest readable revision. */

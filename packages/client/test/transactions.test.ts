@@ -207,6 +207,7 @@ test("a node of an earlier release is not sent what it does not know", async (t)
 
   await assert.rejects(client.txn({}), { code: "notUpgraded", outcome: "notApplied" });
   await assert.rejects(client.list("k"), { code: "notUpgraded", outcome: "notApplied" });
+  await assert.rejects(client.query("q", { waitMs: Infinity }), { code: "notUpgraded" });
   await client.put("k", "v");
   assert.equal(node.connections.length, 1, "the connection is still the same");
   assert.deepEqual([node.count("Txn"), node.count("Range")], [0, 0]);

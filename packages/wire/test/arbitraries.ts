@@ -49,6 +49,7 @@ import {
   text,
   waitingStatus,
 } from "./arbitrary-values.ts";
+import { applicationMessages } from "./application-arbitraries.ts";
 import { backupMessages } from "./backup/backup-arbitraries.ts";
 
 const entryKind: fc.Arbitrary<EntryKind> = fc.constantFrom("noop", "command", "configuration");
@@ -756,14 +757,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     }),
     fc.constant({ hasMoreKeys: true as const }),
   ),
-  Apply: sometimesWith(
-    message("Apply", { requestId: integer, command: bytes() }),
-    record({ session: sessionOperation }),
-  ),
-  ApplyReply: sometimesWith(
-    message("ApplyReply", { requestId: integer, index: integer, term: integer, answer: bytes() }),
-    fc.constant({ coversCommands: true as const }),
-  ),
+  ...applicationMessages(sessionOperation),
   Leases: sometimesWith(
     message("Leases", { requestId: integer }),
     fc.constant({ acceptsJoined: true as const }),

@@ -3,7 +3,7 @@ import type { Mutant } from "../mutant.ts";
 const KV = "packages/node/src/kv";
 const TEST = "packages/node/test/kv/command-sessions.test.ts";
 
-/** Breaks of an application's commands. Runs with applications find these too. */
+/** Breaks of an application's commands and queries. Runs with applications find these too. */
 export const COMMAND_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
@@ -12,5 +12,13 @@ export const COMMAND_MUTANTS: readonly Mutant[] = [
     find: "if (known !== undefined) {",
     replace: 'if (known !== undefined && known.kind !== "commandApplied") {',
     test: TEST,
+  },
+  {
+    rule: "store",
+    name: "query-skips-the-read-index",
+    file: "packages/node/src/service/reads/query-requests.ts",
+    find: "this.#reads.whenFresh(done, serve);",
+    replace: "serve();",
+    test: "packages/node/test/applications/queries.test.ts",
   },
 ];

@@ -18,7 +18,7 @@ export const BUILT_IN_ROLE_TEXTS: Readonly<Record<BuiltInRole, string>> = {
   backup: "save backups, read every key, and the nodes' status",
   operator: "monitor, change members, move the leader and compact",
   faults: "monitor, and inject faults",
-  application: "submit commands to an embedded application",
+  application: "send commands and queries to an application",
 };
 
 const VERBS: Readonly<Record<PermissionType, string>> = {

@@ -76,6 +76,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         load: async () => (await import("./keys/compact.ts")).addCompactCommand,
       },
       { names: ["apply"], load: async () => (await import("./keys/apply.ts")).addApplyCommand },
+      { names: ["query"], load: async () => (await import("./keys/query.ts")).addQueryCommand },
     ],
   },
   {

@@ -56,7 +56,7 @@ function decodeBase64(text: string): Uint8Array {
  * @throws CommandError `usage` if an intermediate program replaced some of them, which would merge
  *   distinct keys or corrupt a value.
  */
-export function exactBytes(text: string, what: "key" | "value" | "command"): Uint8Array {
+export function exactBytes(text: string, what: "key" | "value" | "command" | "query"): Uint8Array {
   const bytes = bytesOfText(text);
   if (bytes !== null) return bytes;
   throw new CommandError(
@@ -70,6 +70,7 @@ export function exactBytes(text: string, what: "key" | "value" | "command"): Uin
         key: ['quorate get --key-base64 "$(printf %s KEY | base64)"'],
         value: ["quorate put KEY - < file   (reads the value from a file)"],
         command: ["send it from a program, with client.apply"],
+        query: ["send it from a program, with client.query"],
       }[what],
     },
   );

@@ -41,7 +41,10 @@ export function boundArgument(name: string, bound: unknown): Uint8Array {
  * The bytes of a value or a command, which may be empty. @throws RequestError `invalid`, or
  * `tooLarge`.
  */
-export function valueArgument(value: unknown, name: "value" | "command" = "value"): Uint8Array {
+export function valueArgument(
+  value: unknown,
+  name: "value" | "command" | "query" = "value",
+): Uint8Array {
   const bytes = bytesOf(name, value, VALUE_MAX_BYTES);
   if (typeof bytes !== "number") return bytes;
   const message = `a ${name} has at most ${VALUE_MAX_BYTES} bytes, this one has ${bytes}`;

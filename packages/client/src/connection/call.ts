@@ -239,18 +239,19 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       : this.#context.nodes.leader;
   }
 
-  #send(endpoint: string, beganMs: number = this.#context.platform.stack.nowMs()): void {
+  #send(endpoint: string, nowMs: number = this.#context.platform.stack.nowMs()): void {
     // Asking a lock's signal may abort it, and so end this call.
     if (this.#options.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
     const { isConnected: isOnOldConnection } = link;
+    const beganMs = nowMs + (this.#request.holdMs?.() ?? 0);
     const attempt = new CurrentAttempt(this, endpoint, { beganMs, isOnOldConnection });
     this.#attempt = attempt;
     const limitMs = this.#attemptLimitMs();
     if (limitMs !== null) {
       attempt.checkAtMs = beganMs + Math.min(SUSPECT_AFTER_MS, limitMs);
-      inFlight.expect(attempt.checkAtMs, beganMs);
+      inFlight.expect(attempt.checkAtMs, nowMs);
     }
     attempt.request = link.request((requestId) => this.#request.build(requestId), attempt);
   }

@@ -489,7 +489,8 @@ export class NodeLink {
 
   /** Waits for the replies in flight, so that closing makes no write's outcome unknown. */
   #renewIfIdle(): void {
-    const requests = this.#requests.values();
+    // A query may wait for long, and is safe to send again.
+    const requests = this.#requests.values().filter(({ message }) => message.type !== "Query");
     if (!requests.some(({ sent, message }) => sent && !isStream(message.type))) this.reconnect();
   }
 }

@@ -30,6 +30,8 @@ type Directory = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
 export class PinnedLineage {
   /** The highest revision in any reply. No read may return an older one. */
   revision = 0;
+  /** The same for the application: the highest log index in the reply to a command or a query. */
+  applicationIndex = 0;
   /**
    * Set to the reason once the cluster was rebuilt or restored, which voids everything from this
    * lineage.
@@ -66,6 +68,10 @@ export class PinnedLineage {
   /** Whether the client has seen neither an origin nor a revision. */
   get isBlank(): boolean {
     return this.#origin === null && this.revision === 0;
+  }
+
+  sawApplicationAt(index: number): void {
+    this.applicationIndex = Math.max(this.applicationIndex, index);
   }
 
   /** Forgets a lineage on which nothing depends yet. */

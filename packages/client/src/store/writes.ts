@@ -179,7 +179,10 @@ export class Writes {
           const session = operation();
           return session === null ? { command: bytes } : { command: bytes, session };
         },
-        read: ({ answer }) => answer.slice(),
+        read: ({ index, answer }) => {
+          this.#calls.context.nodes.lineage.sawApplicationAt(index);
+          return answer.slice();
+        },
       }),
       isCommand: true,
     }));

@@ -1,6 +1,7 @@
 import { types } from "node:util";
 import type { AnyApplication } from "../kv/application.ts";
 import { loadCopy, saveCopy } from "../kv/application-copy.ts";
+import { answersQueries } from "../kv/application-query.ts";
 import { loadsChunks } from "../kv/hosted-application.ts";
 import { systemClock } from "../server/system-clock.ts";
 
@@ -55,7 +56,8 @@ export async function resetApplication(application: AnyApplication): Promise<voi
 export function validate(application: AnyApplication): void {
   const methods = Object(application) as Record<string, unknown>;
   const load = loadsChunks(methods) ? "loadChunks" : "load";
-  const optional = methods["hash"] === undefined ? [] : (["hash"] as const);
+  const optional = methods["hash"] === undefined ? [] : ["hash"];
+  if (answersQueries(methods)) optional.push("query");
   for (const name of ["apply", "save", load, ...optional]) {
     const method = methods[name];
     if (typeof method !== "function") throw new TypeError(`application.${name} must be a function`);

@@ -5,6 +5,7 @@ export type {
   AnyApplication,
   Application,
   CommandContext,
+  QueryHandler,
   StreamingApplication,
 } from "../kv/application.ts";
 export type { ClusterOptions, DaemonCluster, TestCluster } from "./cluster-types.ts";

@@ -58,5 +58,21 @@ export interface StreamingApplication extends Omit<Application, "save" | "load">
   loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
-/** Either kind of custom state machine. */
-export type AnyApplication = Application | StreamingApplication;
+/** What either kind of application adds to serve `client.query`. */
+export interface QueryHandler {
+  /** Without it, clients cannot reach a method called `query`. */
+  readonly answersQueries: true;
+  /**
+   * Reads the state on one member, and must not change it. Returns null or undefined if there is no
+   * answer yet: a caller that waits is then tried again after commands. It is synchronous, and may be
+   * called several times for one request. An exception fails only the caller.
+   */
+  query(query: Uint8Array): Uint8Array | null | undefined;
+}
+
+/** Either kind of custom state machine, with or without queries. */
+export type AnyApplication =
+  | Application
+  | StreamingApplication
+  | (Application & QueryHandler)
+  | (StreamingApplication & QueryHandler);

@@ -4,6 +4,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Chunks } from "../ports/state-machine.ts";
 import { TimeSlice } from "../ports/time-slice.ts";
 import { ApplicationSave, type ChunkIterator } from "./application-save.ts";
+import { type QueryResult, runQuery } from "./application-query.ts";
 import { joined } from "./snapshot/application-records.ts";
 import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
@@ -19,6 +20,8 @@ import { takesContext } from "./apply-signature.ts";
 export class HostedApplication {
   /** The size of its state when that was last saved or loaded. */
   savedBytes = 0;
+  /** Grows whenever its state may have changed. */
+  changeCount = 0;
   readonly #saves = new Set<ApplicationSave>();
   readonly #closed = new AbortController();
   #loading: Promise<void> | null = null;
@@ -48,6 +51,7 @@ export class HostedApplication {
    */
   apply(command: Uint8Array, context: CommandContext): Uint8Array | null {
     this.#hash = null;
+    this.changeCount += 1;
     const rest = this.#takesContext ? [context] : [];
     // The command is a view of the log entry, which is still to be stored and sent to followers.
     const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command), ...rest));
@@ -77,7 +81,14 @@ export class HostedApplication {
    */
   load(chunks: Chunks, clock: Clock): Promise<void> {
     this.#hash = null;
+    this.changeCount += 1;
     return (this.#loading = this.#load(chunks, clock));
+  }
+
+  /** Unlike the other methods, it never throws. Do not call it during a load. */
+  query(query: Uint8Array): QueryResult {
+    if (this.#failure !== null || this.#closed.signal.aborted) return { code: "stopping" };
+    return runQuery(this.#application, ownBuffer(query));
   }
 
   /** Abandons any save or load. Resolves once the application has returned from them. */

@@ -103,6 +103,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application !== null;
   }
 
+  /** Read access to the application. Null if there is none, or while its state is half loaded. */
+  get queryable(): Pick<HostedApplication, "query" | "changeCount"> | null {
+    return this.#isLoading ? null : this.#application;
+  }
+
   /** Whether the members' state comparison includes the application. */
   get comparesApplication(): boolean {
     return this.#application?.hasHash === true;

@@ -1,4 +1,4 @@
-import type { ClientRequest, HistoryUpdate, Principal } from "@quorate/wire";
+import type { ClientRequest, HistoryUpdate, Principal, RequestId } from "@quorate/wire";
 import type { Account } from "../budget/account.ts";
 
 /** The sender of a request. It is immutable: a login replaces it, and open streams keep theirs. */
@@ -38,6 +38,8 @@ export interface RequestContext {
   onLineage(update: HistoryUpdate): void;
   /** Backpressure: calls `build` once the caller can accept the reply, or refuses `request` itself. */
   whenWritable(request: ClientRequest, build: () => void): void;
+  /** Calls `listener` once the caller has given up this waiting query, which may be at once. */
+  onCancel?(requestId: RequestId, listener: () => void): void;
   /** Holds back the caller's later requests until the returned function is called, to keep their order. */
   hold(): () => void;
 }

@@ -20,6 +20,7 @@ import type { Gates } from "../faults/gates.ts";
 import type { LabRequests } from "./lab-requests.ts";
 import { LeaseRequests } from "./lease-requests.ts";
 import { conflict, type RecoveryDesk } from "./recovery-desk.ts";
+import { QueryRequests } from "./reads/query-requests.ts";
 import { ReadPacer } from "./reads/read-pacer.ts";
 import { ReadRequests } from "./reads/read-requests.ts";
 import type { WhenWritable } from "./reads/read-requests.ts";
@@ -51,6 +52,7 @@ type Handler<Request> = (request: Request, done: Done, context: RequestContext) 
 export class RequestRouter {
   readonly #node: Parts;
   readonly #reads: ReadRequests;
+  readonly #queries: QueryRequests;
   readonly #pacer: ReadPacer;
   readonly #writes: WriteRequests;
   readonly #leases: LeaseRequests;
@@ -82,6 +84,7 @@ export class RequestRouter {
       this.#reads.readHistory(request, done, this.#whenReadable(request, done, context)),
     Txn: (request, done, context) => this.#write(request, done, context),
     Apply: (request, done, context) => this.#write(request, done, context),
+    Query: (request, done, context) => this.#queries.query(request, done, context),
     Compact: (request, done, context) => this.#write(request, done, context),
     LeaseGrant: (request, done, context) => this.#write(request, done, context),
     LeaseRevoke: (request, done, context) => this.#write(request, done, context),
@@ -143,6 +146,7 @@ export class RequestRouter {
     this.#window = new WriteWindow(node);
     this.#workWindow = new WorkWindow(node);
     this.#reads = new ReadRequests(node);
+    this.#queries = new QueryRequests(node, this.#reads);
     this.#pacer = new ReadPacer(store, clock);
     this.#writes = new WriteRequests(node);
     this.#leases = new LeaseRequests(node, this.#reads);
@@ -171,6 +175,7 @@ export class RequestRouter {
   /** Call after entries were applied to the store. */
   applied(): void {
     this.#reads.applied();
+    this.#queries.applied();
   }
 
   /** Call after each step of the driver. */

@@ -162,6 +162,12 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     reservesReply: "always",
     addedBytes: ({ command }) => command.length,
   },
+  Query: {
+    ...LARGE_READ,
+    pendingBytes: ({ query, waitMs }) => (waitMs > 0 ? 2 : 1) * READ_BYTES + query.length,
+    withOwnKeys: (request) => ({ ...request, query: new Uint8Array(request.query) }),
+    isScan: true,
+  },
 
   LeaseGrant: { ...WRITE, addedBytes: () => LEASE_BYTES, growsStore: true },
   LeaseRevoke: {

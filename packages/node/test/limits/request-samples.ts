@@ -36,6 +36,7 @@ export const SAMPLES: {
   Leases: {},
   LeaseRevoke: { ...LEASE, session: SESSION },
   Apply: { command: KEY },
+  Query: { query: KEY, consistency: "stale", maxStalenessMs: 1, minIndex: 0, waitMs: 1 },
   OpenSession: {},
   KeepSession: { sessionId: 1 },
   CloseSession: { sessionId: 1 },

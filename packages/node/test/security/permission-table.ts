@@ -47,6 +47,7 @@ export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, read
   ExpireTimer: ["faults"],
   AimFault: ["faults"],
   Apply: ["application"],
+  Query: ["application"],
   OpenBackup: ["backup"],
   ReadBackup: ["backup"],
   ReadEntries: ["backup"],

@@ -17,6 +17,7 @@ import { ManualTime } from "@quorate/testkit/manual-time";
 import { eventually, until } from "@quorate/testkit/eventually";
 import { LOGIN_DEADLINE_MS } from "../../src/api/native/request-gate.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
+import type { AnyApplication } from "../../src/kv/application.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import { createLogger } from "../../src/reports/log.ts";
 import { type QuorateServer, startServer } from "../../src/server/server.ts";
@@ -53,6 +54,8 @@ export class UsersCluster {
   readonly #deadlines = new Set<() => void>();
   readonly #time = new ManualTime();
   #stepMs = 1;
+  /** The application of the next node to start or restart. */
+  application: AnyApplication | undefined;
   /** It stands still while the process is starved. Login deadlines pass only when the test says so. */
   readonly #clock: Clock = {
     nowMs: () => this.#time.stack.nowMs(),
@@ -221,7 +224,13 @@ export class UsersCluster {
 
   async #start(config: NodeConfig): Promise<QuorateServer> {
     const log = createLogger(config, { write: (line) => void this.log.push(line) });
-    const server = await startServer(config, { clock: this.#clock, log, onFailure: assert.fail });
+    const { application } = this;
+    const server = await startServer(config, {
+      ...(application && { application }),
+      clock: this.#clock,
+      log,
+      onFailure: assert.fail,
+    });
     this.#started.push(server);
     return server;
   }

@@ -17,6 +17,7 @@ import { SimApplication } from "./sim-application.ts";
 import { SimCache } from "./sim-cache.ts";
 import { SimCommander } from "./sim-commander.ts";
 import { SimMirrorUser } from "./sim-mirror-user.ts";
+import { SimQuerier } from "./sim-querier.ts";
 import { SimServices } from "./sim-services.ts";
 import { SimWriter } from "./sim-writer.ts";
 import { checkSlowMember } from "./slow-member.ts";
@@ -41,7 +42,7 @@ const CALM_TURNS = 15;
  */
 export async function runApplications(stage: Stage, plan: SimulationPlan): Promise<void> {
   stage.coverage.add("applicationRuns");
-  const commands = new CommandLedger();
+  const commands: CommandLedger = new CommandLedger(() => cluster.lineages.length);
   const { cluster, neighbour } = deploy(stage, plan, commands);
   const deployments = [cluster, neighbour];
   let ledger = new LockLedger();
@@ -62,6 +63,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     program("w3", mixed),
   ].map((one) => new SimWriter(one, () => deployments.flatMap(({ lineages }) => lineages)));
   writers.push(new SimCommander(program("a1"), commands));
+  const querier = new SimQuerier(program("q1"), commands);
   const caches = ["c1", "c2"].map((name) => new SimCache(program(name), cluster));
   const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
   const services = new SimServices(program);
@@ -79,7 +81,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     deployments,
     programs: [...writers, ...caches, ...mirrors, ...lockers, ...lockers, ...sharers]
       .map((one) => one.program)
-      .concat(values.programs, services.programs),
+      .concat(values.programs, services.programs, querier.program),
     watchers: caches.map((cache) => cache.program),
     onReplaced: () => {
       ledger = new LockLedger();
@@ -90,8 +92,8 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   faults.stop();
   for (const user of [...mirrors, services]) user.stop();
 
-  await requireProgress(stage, writers, [...lockers, ...sharers], 1);
-  for (const sharer of sharers) sharer.stop();
+  await requireProgress(stage, writers, [...lockers, ...sharers, querier], 1);
+  for (const user of [...sharers, querier]) user.stop();
   for (const locker of lockers) locker.isHurried = true;
   await requireProgress(stage, [], lockers, CALM_TURNS);
   for (const user of [...writers, ...lockers]) user.stop();
@@ -186,7 +188,7 @@ function deploy(
       new SimApplication(boot, (execution) => {
         // The node would take a violation for a failure of its application.
         try {
-          commands.executed(cluster.lineages.length, execution);
+          commands.executed(execution);
         } catch (error) {
           stage.promises.failed(error);
         }
@@ -200,11 +202,11 @@ function deploy(
   return { cluster, neighbour };
 }
 
-/** Every writer must get a write acknowledged, and every lock user must get `turns` turns. */
+/** Every writer must get a write acknowledged, and every other user must get `turns` turns. */
 async function requireProgress(
   stage: Stage,
   writers: readonly Writer[],
-  lockers: readonly (SimLockUser | SimPermitUser)[],
+  lockers: readonly (SimLockUser | SimPermitUser | SimQuerier)[],
   turns: number,
 ): Promise<void> {
   const writeGoals = writers.map(({ writes }) => writes + 1);

@@ -9,14 +9,54 @@ export class CommandLedger {
   /** By command. A restore can undo one, so it has at most one reply in each lineage. */
   readonly #replies = new Map<string, Set<string>>();
   readonly #notApplied = new Set<string>();
+  /** Every state that an application has been in. */
+  readonly #states = new Set(["0 commands with checksum 0"]);
+  /** By lineage, the most commands in a state that any client was told of. */
+  readonly #seenCounts = new Map<number, number>();
+  readonly #lineage: () => number;
 
-  executed(lineage: number, { id, index, reply, isRepeat }: Execution): void {
+  constructor(lineage: () => number) {
+    this.#lineage = lineage;
+  }
+
+  /** How many commands a linearizable query that begins now must see. */
+  get seenCount(): number {
+    return this.#seenCounts.get(this.#lineage()) ?? 0;
+  }
+
+  /**
+   * Call when a command or query begins, and the result with its answer. The states of a lineage form
+   * one sequence, so the calls are linearizable if each sees a real state, and none an earlier one than
+   * a call that ended before it began. `minCount`: below it, a query has no answer.
+   */
+  begin(isLinearizable: boolean, minCount = 0): (answer: Uint8Array | null) => void {
+    const lineage = this.#lineage();
+    const floor = isLinearizable ? this.seenCount : 0;
+    return (answer) => {
+      const state = answer === null ? null : Buffer.from(answer).toString();
+      requireInvariant(
+        state === null || this.#states.has(state),
+        "Fresh Reads",
+        () => `a call saw "${state}", which was never an application's state`,
+      );
+      if (lineage !== this.#lineage()) return;
+      const count = state === null ? minCount - 1 : Number(state.split(" ")[0]);
+      requireInvariant(
+        count >= floor,
+        "Fresh Reads",
+        () => `a call saw at most ${count} commands, after another had seen ${floor}`,
+      );
+      if (state !== null) this.#seenCounts.set(lineage, Math.max(this.seenCount, count));
+    };
+  }
+
+  executed({ id, index, reply, isRepeat }: Execution): void {
     requireInvariant(
       !isRepeat,
       "Exactly Once",
       () => `command ${id} was applied again at ${index}`,
     );
-    const place = `${lineage}/${index}`;
+    const place = `${this.#lineage()}/${index}`;
     const first = this.#replyAt.get(place) ?? reply;
     requireInvariant(
       reply === first,
@@ -24,6 +64,7 @@ export class CommandLedger {
       () => `at ${index}, one application has ${first}, and another ${reply}`,
     );
     this.#replyAt.set(place, reply);
+    this.#states.add(reply);
     this.#replies.set(id, (this.#replies.get(id) ?? new Set<string>()).add(reply));
     this.#checkOutcome(id);
   }

@@ -1,5 +1,9 @@
 import { crc32 } from "node:zlib";
-import type { CommandContext, StreamingApplication } from "@quorate/node/internal/kv/application";
+import type {
+  CommandContext,
+  QueryHandler,
+  StreamingApplication,
+} from "@quorate/node/internal/kv/application";
 import type { Boot } from "../machine/node-settings.ts";
 
 const CHUNKS = 4;
@@ -17,7 +21,8 @@ export interface Execution {
 }
 
 /** A journal of commands, so that no command is idempotent. */
-export class SimApplication implements StreamingApplication {
+export class SimApplication implements StreamingApplication, QueryHandler {
+  readonly answersQueries = true;
   #ids: string[] = [];
   #checksum = 0;
   readonly #onExecuted: (execution: Execution) => void;
@@ -38,6 +43,13 @@ export class SimApplication implements StreamingApplication {
     const reply = this.hash();
     this.#onExecuted({ id, index, reply, isRepeat });
     return Buffer.from(reply);
+  }
+
+  /** Describes the state, once it has as many commands as the query names. */
+  query(query: Uint8Array): Uint8Array | null {
+    return this.#ids.length < Number(Buffer.from(query).toString())
+      ? null
+      : Buffer.from(this.hash());
   }
 
   async *save(): AsyncIterable<Uint8Array> {

@@ -33,9 +33,12 @@ export class SimCommander {
   async #send(): Promise<void> {
     const { client, name, world } = this.program;
     const id = `${name}-${++this.#sent}`;
+    const check = this.#ledger.begin(true);
     const result = await settled(client.apply(id));
     world.trace.record("command", name, result instanceof RequestError ? result.code : id);
     this.#ledger.settled(id, result);
-    if (!(result instanceof RequestError)) this.writes += 1;
+    if (result instanceof RequestError) return;
+    check(result);
+    this.writes += 1;
   }
 }

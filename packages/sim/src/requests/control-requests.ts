@@ -1,5 +1,6 @@
 /*
- * Every request that is not a store request: those about a connection, a node or the membership.
+ * Every request that is not a store request: those about a connection, a node, the membership
+ * or the application's state.
  * They can disrupt a cluster, so a workload gets them only if it asks for them. Their addresses are
  * in the reserved domain `.invalid`, so a node that receives one can connect to nothing.
  */
@@ -34,6 +35,13 @@ export const CONTROL_REQUESTS: {
     resume: orNull(random, { bootId: token(random), sequence: count(random) }),
     stateRateMaxHz: random.pick([1, 30]),
     eventBacklogMax: count(random),
+  }),
+  Query: (random) => ({
+    query: new Uint8Array(random.pick([0, 1, 100])),
+    consistency: random.pick(["linearizable", "stale"] as const),
+    maxStalenessMs: orNull(random, count(random)),
+    minIndex: count(random),
+    waitMs: random.pick([0, 1, 100]),
   }),
   Measure: (random) => ({ durationMs: count(random) }),
   ReadLog: (random) => ({ lastIndex: orNull(random, count(random)), count: count(random) }),

@@ -3,6 +3,7 @@ import type {
   ClientRequest,
   ErrorReply,
   HistoryUpdate,
+  QueryRequest,
   RequestId,
   StatusRequest,
   WireMessage,
@@ -22,6 +23,7 @@ import type { RequestContext } from "../../service/request-context.ts";
 import type { NodeService } from "../../service/node-service.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { ReplyScheduler } from "../shared/reply-scheduler.ts";
+import { ClientWaiters, mayWait } from "./client-waiters.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "../../service/leadership-waits.ts";
 import type { Log } from "../../reports/log.ts";
@@ -84,6 +86,7 @@ export class NativeConnection implements ConnectionHandlers {
   readonly #gate: RequestGate;
   readonly #replies: ReplyQueue;
   readonly #timer: RequestTimer | null;
+  readonly #waiters: ClientWaiters;
   readonly #watches: ClientWatches;
   readonly #subscriptions: ClientSubscriptions;
   readonly #context: RequestContext & { allowsForwarding: boolean };
@@ -125,6 +128,7 @@ export class NativeConnection implements ConnectionHandlers {
     this.#gate = gate;
     const memory = clients.add(connection, ownerOf(gate.caller, service.access.policy));
     this.#memory = memory;
+    this.#waiters = new ClientWaiters(memory);
     this.admission = this.#createIntake();
     this.#replies = this.#createReplyQueue();
     const context = {
@@ -139,6 +143,7 @@ export class NativeConnection implements ConnectionHandlers {
       memory,
       whenWritable: (request: ClientRequest, build: () => void) =>
         this.#replies.whenWritable(request, () => this.#read(request, build)),
+      onCancel: this.#waiters.onCancel.bind(this.#waiters),
       hold: () => gate.hold(),
     };
     this.#context = context;
@@ -190,7 +195,7 @@ export class NativeConnection implements ConnectionHandlers {
       estimate: (request) => service.estimateReply(request),
       drop: (request, refusal) => {
         if (refusal !== null) this.#refuse(request.requestId, refusal);
-        this.#end(pendingBytes(request));
+        this.#drop(request);
       },
     });
   }
@@ -229,11 +234,13 @@ export class NativeConnection implements ConnectionHandlers {
       case "Cancel":
         this.#subscriptions.cancel(request.requestId);
         this.#watches.cancel(request.requestId);
+        this.#waiters.cancel(request.requestId);
         this.#replies.cancel(request.requestId);
         this.#timer?.end(request.requestId, "cancelled");
         break;
       default:
-        this.#accept(withOwnKeys(request));
+        if (request.type === "Query" && mayWait(request)) this.#acceptWaiter(withOwnKeys(request));
+        else this.#accept(withOwnKeys(request));
     }
   }
 
@@ -268,6 +275,7 @@ export class NativeConnection implements ConnectionHandlers {
     this.admission.close();
     this.#replies.close();
     this.#watches.close();
+    this.#waiters.close();
     this.#options.service.release(this.#context);
     this.#subscriptions.close();
     this.#gate.close();
@@ -276,8 +284,20 @@ export class NativeConnection implements ConnectionHandlers {
     this.#options.service.progress.removeListener(this.#recheck);
   }
 
+  #acceptWaiter(request: QueryRequest): void {
+    const refusal = this.#waiters.admit(request);
+    // It may have an answer by now, and must not starve behind waiters that never get one.
+    if (refusal !== null) return this.#accept({ ...request, waitMs: 0 }, refusal);
+    this.#options.service.handle(request, this.#context, (reply) => {
+      this.#waiters.end(request);
+      this.#sendReply(request.type, reply);
+    });
+    // As with a stream, the wait is not latency.
+    this.#timer?.end(request.requestId, "ok");
+  }
+
   /** A large request was given its memory before it was read. */
-  #accept(request: UnaryRequest): void {
+  #accept(request: UnaryRequest, ifUnanswered?: Refusal): void {
     const { account } = this.#memory;
     const bytes = pendingBytes(request, this.#bodyBytes);
     const isRead = this.#bodyBytes > SMALL_BODY_BYTES && !account.isClosed;
@@ -296,7 +316,15 @@ export class NativeConnection implements ConnectionHandlers {
     }
     const reply = this.#replyOf(request.type, bytes, valueBytes);
     if (request.type === "Put") this.#options.service.handle(request, this.#context, reply);
-    else this.#handle(request, reply);
+    else if (ifUnanswered === undefined) this.#handle(request, reply);
+    else this.#handle(request, this.#answerOr(ifUnanswered, reply));
+  }
+
+  #answerOr(refusal: Refusal, reply: Reply): Reply {
+    return (outgoing) => {
+      const isUnanswered = outgoing.type === "QueryReply" && outgoing.answer === null;
+      reply(isUnanswered ? this.#options.service.refuse(outgoing.requestId, refusal) : outgoing);
+    };
   }
 
   /** Separate, so that the closure does not retain the request's frame until the reply. */
@@ -332,7 +360,7 @@ export class NativeConnection implements ConnectionHandlers {
       build();
     } catch (error) {
       this.#fail(request.requestId, error, "notApplied");
-      this.#end(pendingBytes(request));
+      this.#drop(request);
     }
   }
 
@@ -402,6 +430,12 @@ export class NativeConnection implements ConnectionHandlers {
 
   #decodable(reply: ErrorReply): ErrorReply {
     return this.#knowsAccess ? reply : withOlderCode(reply);
+  }
+
+  /** Ends a read whose reply will not be built. */
+  #drop(request: ClientRequest): void {
+    if (mayWait(request)) this.#waiters.end(request);
+    else this.#end(pendingBytes(request));
   }
 
   /** Call when a request has been replied to or cancelled. */

@@ -26,7 +26,7 @@ export type WhenWritable = (build: () => void) => void;
 const AT_ONCE: WhenWritable = (build) => build();
 
 /** How long a read waits for a revision that this node has not applied. */
-const REVISION_TIMEOUT_MS = 1000;
+export const REVISION_TIMEOUT_MS = 1000;
 
 /** Serves linearizable and stale reads. */
 export class ReadRequests {
@@ -153,9 +153,7 @@ export class ReadRequests {
         message: `this node cannot serve the read yet: ${missing}`,
       };
     }
-    const age = ageMs === UNKNOWN_AGE_MS ? "of unknown age" : `up to ${ageMs} ms old`;
-    const message = `this node's state is ${age}, but the read allows at most ${maxStalenessMs} ms; use another node, or a linearizable read`;
-    return { code: "tooStale", message };
+    return tooStale(ageMs, maxStalenessMs);
   }
 
   #missingFrom(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
@@ -178,4 +176,10 @@ export class ReadRequests {
     const part = store.readRange(request);
     return "code" in part ? part : { type: "RangeReply", requestId, revision, ...part, ageMs };
   }
+}
+
+export function tooStale(ageMs: number, maxStalenessMs: number): Refusal {
+  const age = ageMs === UNKNOWN_AGE_MS ? "of unknown age" : `up to ${ageMs} ms old`;
+  const message = `this node's state is ${age}, but the read allows at most ${maxStalenessMs} ms; use another node, or a linearizable read`;
+  return { code: "tooStale", message };
 }

@@ -6,7 +6,7 @@ interface Wait {
   readonly timeout: Timer;
 }
 
-/** Reads that wait for the store to reach a revision. */
+/** Reads that wait for the store to reach a revision. Queries use it for a log index. */
 export class RevisionWaits {
   readonly #clock: Clock;
   readonly #waits = new Set<Wait>();

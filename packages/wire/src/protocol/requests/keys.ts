@@ -391,6 +391,29 @@ export const Apply = define(
 export type ApplyRequest = RequestOf<typeof Apply>;
 export type ApplyReply = ReplyOf<typeof Apply>;
 
+/** Reads the application's state, without a log entry. */
+export const Query = define(
+  { ...READ, permission: "application", reply: "large", level: 2 },
+  message("Query", 0x5f, {
+    query: t.bytes,
+    consistency: CONSISTENCY,
+    /** For stale queries: fail with `tooStale` if the state may be older than this. Null: any age. */
+    maxStalenessMs: t.nullable(t.number),
+    /** For stale queries: read once this entry is applied. 0 means any. */
+    minIndex: t.integer,
+    /** How long the node may wait for the application to have an answer. It may give up sooner. */
+    waitMs: t.integer,
+  }),
+  message("QueryReply", 0x6f, {
+    revision: t.integer,
+    appliedIndex: t.integer,
+    /** Null: the application has no answer yet. */
+    answer: t.nullable(t.bytes),
+  }),
+);
+export type QueryRequest = RequestOf<typeof Query>;
+export type QueryReply = ReplyOf<typeof Query>;
+
 /** Removes the last fields while they have the values of `defaults`, which receivers fill in again. */
 function withoutDefaults(fields: unknown[], defaults: readonly unknown[]): unknown[] {
   for (let at = defaults.length - 1; at >= 0 && fields.at(-1) === defaults[at]; at -= 1) {

@@ -1,0 +1,54 @@
+import type { ClientRequest, RequestId } from "@quorate/wire";
+import type { Refusal } from "../../service/refusal.ts";
+import type { CallerMemory } from "../../service/request-context.ts";
+import { pendingBytes } from "../../service/request-traits.ts";
+
+export function mayWait(request: ClientRequest): boolean {
+  return request.type === "Query" && request.waitMs > 0;
+}
+
+/**
+ * One connection's waiting queries. Like watches, they are limited only by the memory budget. As
+ * pending requests they would pause the connection, and keep out the command that they wait for.
+ */
+export class ClientWaiters {
+  readonly #memory: CallerMemory;
+  readonly #open = new Map<RequestId, { isCancelled: boolean; onCancel?: () => void }>();
+
+  constructor(memory: CallerMemory) {
+    this.#memory = memory;
+  }
+
+  /** Unless it is refused, the request is charged until {@link end}. */
+  admit(request: ClientRequest): Refusal | null {
+    if (this.#open.has(request.requestId)) {
+      return { code: "invalid", message: "another waiting query has this request id" };
+    }
+    const shortfall = this.#memory.tryCharge("waiters", pendingBytes(request));
+    if (shortfall === null) this.#open.set(request.requestId, { isCancelled: false });
+    return shortfall;
+  }
+
+  end(request: ClientRequest): void {
+    if (this.#open.delete(request.requestId)) {
+      this.#memory.release("waiters", pendingBytes(request));
+    }
+  }
+
+  onCancel(requestId: RequestId, listener: () => void): void {
+    const waiter = this.#open.get(requestId);
+    if (waiter?.isCancelled === false) waiter.onCancel = listener;
+    else listener();
+  }
+
+  cancel(requestId: RequestId): void {
+    const waiter = this.#open.get(requestId);
+    if (waiter === undefined) return;
+    waiter.isCancelled = true;
+    waiter.onCancel?.();
+  }
+
+  close(): void {
+    for (const requestId of this.#open.keys()) this.cancel(requestId);
+  }
+}

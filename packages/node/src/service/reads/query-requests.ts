@@ -1,0 +1,144 @@
+import type { QueryReply, QueryRequest } from "@quorate/wire";
+import { pacedMs } from "@quorate/wire";
+import { UNKNOWN_AGE_MS } from "../../driver/read-freshness.ts";
+import type { AccessControl } from "../access/access-control.ts";
+import type { MemberParts } from "../member-parts.ts";
+import type { Refusal } from "../refusal.ts";
+import type { Caller, RequestContext } from "../request-context.ts";
+import { describeMissingWrite } from "../writes/missing-writes.ts";
+import { QUERY_WORK_PER_MS, QueryWaiters } from "./query-waiters.ts";
+import { ReadPacer } from "./read-pacer.ts";
+import { type ReadRequests, REVISION_TIMEOUT_MS, tooStale } from "./read-requests.ts";
+import { RevisionWaits } from "./revision-waits.ts";
+
+/** A client that wants to wait for longer asks again. */
+const WAIT_MAX_MS = 60_000;
+
+interface Parts extends MemberParts {
+  readonly access: AccessControl;
+}
+
+type Done = Parameters<ReadRequests["whenFresh"]>[0];
+
+interface PendingQuery {
+  readonly request: QueryRequest;
+  readonly context: RequestContext;
+  /** The context's when the request arrived. */
+  readonly caller: Caller;
+  readonly deadlineMs: number;
+  readonly done: Done;
+}
+
+/** Serves reads of the application's state. */
+export class QueryRequests {
+  readonly #node: Parts;
+  readonly #reads: ReadRequests;
+  readonly #indexWaits: RevisionWaits;
+  readonly #waiters: QueryWaiters;
+  readonly #spent = { work: 0 };
+  /** Not the store's, so that no range waits behind slow queries. */
+  readonly #pacer: ReadPacer;
+  #changeCount = 0;
+
+  constructor(node: Parts, reads: ReadRequests) {
+    this.#node = node;
+    this.#reads = reads;
+    this.#indexWaits = new RevisionWaits(node.clock);
+    this.#waiters = new QueryWaiters(node);
+    this.#pacer = new ReadPacer(this.#spent, node.clock);
+  }
+
+  /** One read index covers the whole wait of a linearizable query, because the state only advances. */
+  query(request: QueryRequest, done: Done, context: RequestContext): void {
+    const { store, driver, clock } = this.#node;
+    if (!store.hasApplication) {
+      return done({ code: "invalid", message: "the cluster has no custom state machine to query" });
+    }
+    const deadlineMs = clock.nowMs() + Math.min(request.waitMs, WAIT_MAX_MS);
+    const query = { request, context, caller: context.caller, deadlineMs, done };
+    const serve = (): void => this.#serve(query);
+    if (request.consistency === "stale") this.#whenApplied(request.minIndex, done, serve);
+    else if (driver.leaseRead() === null) this.#reads.whenFresh(done, serve);
+    else serve();
+  }
+
+  /** Call after entries were applied, or a snapshot was loaded. */
+  applied(): void {
+    const application = this.#node.store.queryable;
+    if (application === null) return;
+    this.#indexWaits.reached(this.#node.driver.lastApplied);
+    if (application.changeCount === this.#changeCount) return;
+    this.#changeCount = application.changeCount;
+    this.#waiters.recheck();
+  }
+
+  #whenApplied(index: number, done: Done, serve: () => void): void {
+    const { driver, progress, config } = this.#node;
+    const finish = (isReached: boolean): void =>
+      isReached ? serve() : done(behind(`it has not applied entry ${index}`));
+    if (index <= driver.lastApplied) serve();
+    else if (progress.isStuck) finish(false);
+    else this.#indexWaits.add(index, pacedMs(REVISION_TIMEOUT_MS, config.slow), finish);
+  }
+
+  #serve(query: PendingQuery): void {
+    const { clock, telemetry } = this.#node;
+    const { request, context, deadlineMs, done } = query;
+    this.#pacer.whenReadable(request, context, () => {
+      const beganMs = clock.nowMs();
+      const result = this.#evaluate(query);
+      const nowMs = clock.nowMs();
+      this.#spent.work += (nowMs - beganMs) * QUERY_WORK_PER_MS;
+      if (isUnanswered(result) && nowMs < deadlineMs) {
+        return this.#wait(query, result, deadlineMs - nowMs);
+      }
+      if ("type" in result) telemetry.noteRead();
+      done(result);
+    });
+  }
+
+  #wait(query: PendingQuery, noAnswer: QueryReply | Refusal, waitMs: number): void {
+    const { request, context, done } = query;
+    const giveUp = this.#waiters.add(waitMs, {
+      owner: context,
+      isReady: () => !isUnanswered(this.#evaluate(query)),
+      // The answer is computed again under backpressure, or all waiters' answers would be held at once.
+      done: (isReady) => (isReady ? this.#serve(query) : done(noAnswer)),
+    });
+    context.onCancel?.(request.requestId, giveUp);
+  }
+
+  #evaluate({ request, caller }: PendingQuery): QueryReply | Refusal {
+    const { store, driver, access } = this.#node;
+    const result =
+      access.policy.judge(request, caller) ??
+      this.#checkAge(request) ??
+      store.queryable?.query(request.query) ??
+      behind("it is loading a snapshot");
+    if ("code" in result) return result;
+    return {
+      type: "QueryReply",
+      requestId: request.requestId,
+      revision: store.revision,
+      appliedIndex: driver.lastApplied,
+      answer: result.answer,
+    };
+  }
+
+  #checkAge({ consistency, maxStalenessMs }: QueryRequest): Refusal | null {
+    if (consistency !== "stale") return null;
+    const { freshness, driver } = this.#node;
+    const ageMs = freshness.ageMs(driver.live, driver.lastApplied);
+    if (maxStalenessMs !== null && ageMs > maxStalenessMs) return tooStale(ageMs, maxStalenessMs);
+    const missing = ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, true, driver) : null;
+    return missing === null ? null : behind(missing);
+  }
+}
+
+function isUnanswered(result: QueryReply | Refusal): boolean {
+  return "type" in result && result.answer === null;
+}
+
+function behind(why: string): Refusal {
+  return { code: "behind", message: `this node cannot serve the query yet: ${why}` };
+}

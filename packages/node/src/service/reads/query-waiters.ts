@@ -1,0 +1,85 @@
+import { pacedMs } from "@quorate/wire";
+import type { Timer } from "../../ports/clock.ts";
+import { TURN_WORK } from "../../ports/work.ts";
+import type { MemberParts } from "../member-parts.ts";
+import { TurnQueue } from "../turn-queue.ts";
+
+/** An application's work cannot be counted, so it is timed: 4 ms fill a turn. */
+export const QUERY_WORK_PER_MS: number = TURN_WORK / 4;
+
+const PROBE_INTERVAL_MS = 1000;
+
+interface Waiter {
+  /** Its connection. Connections take turns. */
+  readonly owner: object;
+  isReady(): boolean;
+  /** Called once. */
+  done(isReady: boolean): void;
+}
+
+/** The queries that have no answer yet. */
+export class QueryWaiters {
+  readonly #node: MemberParts;
+  readonly #turns: TurnQueue;
+  readonly #timeouts = new Map<Waiter, Timer>();
+  /** Those that have seen the current state. The others are queued, once however many commands follow. */
+  readonly #idle = new Set<Waiter>();
+  #probe: Timer | null = null;
+
+  constructor(node: MemberParts) {
+    this.#node = node;
+    this.#turns = new TurnQueue(node.clock);
+  }
+
+  /** Returns a function that ends the wait early. */
+  add(waitMs: number, waiter: Waiter): () => void {
+    const giveUp = (): void => this.#end(waiter, false);
+    this.#timeouts.set(waiter, this.#node.clock.after(waitMs, giveUp));
+    this.#idle.add(waiter);
+    if (this.#probe === null) this.#scheduleProbe();
+    return giveUp;
+  }
+
+  /** Call when the state has changed. The waiters are checked over the next event loop iterations. */
+  recheck(): void {
+    if (this.#idle.size === 0) return;
+    for (const waiter of this.#idle) this.#turns.add(waiter.owner, () => this.#check(waiter));
+    this.#idle.clear();
+  }
+
+  #check(waiter: Waiter): void {
+    if (!this.#timeouts.has(waiter)) return;
+    const { clock } = this.#node;
+    const beganMs = clock.nowMs();
+    if (waiter.isReady()) this.#end(waiter, true);
+    else this.#idle.add(waiter);
+    this.#turns.charge((clock.nowMs() - beganMs) * QUERY_WORK_PER_MS);
+  }
+
+  /**
+   * To a waiter, a member that is partitioned, stuck or removed looks like a quiet cluster. A read
+   * index tells them apart. If it fails, the waits end, and the clients' next requests go elsewhere.
+   */
+  #scheduleProbe(): void {
+    const { clock, progress, config } = this.#node;
+    const probe = clock.after(pacedMs(PROBE_INTERVAL_MS, config.slow), () =>
+      progress.readIndex(({ kind }) => {
+        if (this.#probe !== probe) return;
+        if (kind === "ready") this.#scheduleProbe();
+        else for (const waiter of this.#timeouts.keys()) this.#end(waiter, false);
+      }, true),
+    );
+    this.#probe = probe;
+  }
+
+  #end(waiter: Waiter, isReady: boolean): void {
+    this.#timeouts.get(waiter)?.cancel();
+    if (!this.#timeouts.delete(waiter)) return;
+    this.#idle.delete(waiter);
+    if (this.#timeouts.size === 0) {
+      this.#probe?.cancel();
+      this.#probe = null;
+    }
+    waiter.done(isReady);
+  }
+}

@@ -1,0 +1,47 @@
+import { RequestError } from "@quorate/client/lib";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { CommandLedger } from "./command-ledger.ts";
+
+const PAUSE_MEAN_MS = 60;
+
+/** Queries the application at any member. Some queries are stale, and some wait for the next command. */
+export class SimQuerier {
+  readonly program: SimProgram;
+  /** Queries that were answered. */
+  turns = 0;
+  readonly #ledger: CommandLedger;
+  readonly #endpoints: readonly string[];
+  #isActive = true;
+
+  constructor(program: SimProgram, ledger: CommandLedger) {
+    this.program = program;
+    this.#ledger = ledger;
+    this.#endpoints = [...program.client.endpoints];
+    program.run(async () => {
+      while (this.#isActive) {
+        await this.#query();
+        await program.sleep(program.random.exponential(PAUSE_MEAN_MS));
+      }
+    });
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  async #query(): Promise<void> {
+    const { client, name, random, world } = this.program;
+    const consistency = random.chance(0.25) ? "stale" : "linearizable";
+    const waitMs = random.pick([0, 0, 300]);
+    const minCount = waitMs === 0 ? 0 : this.#ledger.seenCount + random.below(2);
+    const member = random.chance(0.6) ? { endpoint: random.pick(this.#endpoints) } : {};
+    const check = this.#ledger.begin(consistency === "linearizable", minCount);
+    const result = await settled(
+      client.query(String(minCount), { consistency, waitMs, ...member }),
+    );
+    world.trace.record("query", name, result instanceof RequestError ? result.code : minCount);
+    if (result instanceof RequestError) return;
+    check(result);
+    if (result !== null) this.turns += 1;
+  }
+}

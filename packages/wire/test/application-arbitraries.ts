@@ -1,0 +1,42 @@
+import fc from "fast-check";
+import type { MessageOf, SessionOperation } from "../src/index.ts";
+import {
+  bytes,
+  integer,
+  measure,
+  message,
+  orNull,
+  record,
+  sometimesWith,
+} from "./arbitrary-values.ts";
+
+type ApplicationType = `${"Apply" | "Query"}${"" | "Reply"}`;
+
+export function applicationMessages(sessionOperation: fc.Arbitrary<SessionOperation>): {
+  readonly [T in ApplicationType]: fc.Arbitrary<MessageOf<T>>;
+} {
+  return {
+    Apply: sometimesWith(
+      message("Apply", { requestId: integer, command: bytes() }),
+      record({ session: sessionOperation }),
+    ),
+    ApplyReply: sometimesWith(
+      message("ApplyReply", { requestId: integer, index: integer, term: integer, answer: bytes() }),
+      fc.constant({ coversCommands: true as const }),
+    ),
+    Query: message("Query", {
+      requestId: integer,
+      query: bytes(),
+      consistency: fc.constantFrom("linearizable", "stale"),
+      maxStalenessMs: orNull(measure),
+      minIndex: integer,
+      waitMs: integer,
+    }),
+    QueryReply: message("QueryReply", {
+      requestId: integer,
+      revision: integer,
+      appliedIndex: integer,
+      answer: orNull(bytes()),
+    }),
+  };
+}

@@ -1,0 +1,16 @@
+/* The application of `--application`. It keeps the last command, so that Quorate's own cost is measured. */
+let value: Uint8Array = new Uint8Array();
+
+// oxlint-disable-next-line import/no-default-export -- A daemon loads the default export.
+export default {
+  answersQueries: true,
+  apply(command: Uint8Array): Uint8Array {
+    value = command;
+    return new Uint8Array();
+  },
+  query: (): Uint8Array => value,
+  save: (): Uint8Array => value,
+  load(state: Uint8Array): void {
+    value = state;
+  },
+};
