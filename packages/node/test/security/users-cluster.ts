@@ -226,7 +226,7 @@ export class UsersCluster {
     const log = createLogger(config, { write: (line) => void this.log.push(line) });
     const { application } = this;
     const server = await startServer(config, {
-      ...(application && { application }),
+      ...(application === undefined ? {} : { application }),
       clock: this.#clock,
       log,
       onFailure: assert.fail,
