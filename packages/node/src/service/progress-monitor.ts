@@ -91,8 +91,9 @@ export class ProgressMonitor implements DriverObserver {
     if (index >= this.#awaitedIndex) this.#reset();
   }
 
+  /** Every member needs the time of a large entry, so it does not count. Nor does it end the wait. */
   onAppliedPart(): void {
-    this.#reset();
+    if (this.#lastStepMs !== null) this.#lastStepMs = this.#node.clock.nowMs();
   }
 
   onSnapshotInstalled(): void {
