@@ -10,6 +10,7 @@ import type { SimProcess } from "../machine/sim-process.ts";
 import { SimDirectory, type SimDirectoryOptions } from "./sim-directory.ts";
 import { FULL_RETRY_MS } from "./sim-storage.ts";
 import type { MemberData } from "./sim-volume.ts";
+import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 
 /** The limits of a machine's disk. A run may change them at any time. */
 export class SimDevice {
@@ -32,7 +33,8 @@ export class SimDevice {
   }
 
   freeBytes({ disk, snapshots }: MemberData): number {
-    const ownBytes = disk.sizeBytes() + snapshots.bytesFrom(disk.snapshot.lastIncludedIndex);
+    const ownBytes =
+      disk.sizeBytes() + SimSnapshotFiles.bytesFrom(snapshots, disk.snapshot.lastIncludedIndex);
     const otherBytes = this.foreignBytes + (this.hasReserve ? RESERVE_BYTES : 0);
     return Math.max(0, this.capacityBytes - ownBytes - otherBytes);
   }
@@ -94,7 +96,10 @@ function volumeOf({ device, data, process }: DeviceUser): Volume {
       const space = {
         totalBytes: device.capacityBytes,
         freeBytes: device.freeBytes(data),
-        transientBytes: data.snapshots.bytesFrom(data.disk.snapshot.lastIncludedIndex + 1),
+        transientBytes: SimSnapshotFiles.bytesFrom(
+          data.snapshots,
+          data.disk.snapshot.lastIncludedIndex + 1,
+        ),
       };
       process.after(1, () => done(space));
     },

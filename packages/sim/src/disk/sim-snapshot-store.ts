@@ -147,8 +147,8 @@ export class SimSnapshotFiles {
   }
 
   /** The size of the files at `index` and later. A real store deletes those before its current one. */
-  bytesFrom(index: LogIndex): number {
-    const files = [...this.#files].filter(({ name }) => name.lastIncludedIndex >= index);
+  static bytesFrom(all: SimSnapshotFiles, index: LogIndex): number {
+    const files = [...all.#files].filter(({ name }) => name.lastIncludedIndex >= index);
     return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
