@@ -40,6 +40,7 @@ publicHoistPattern:
   - oxlint
   - oxlint-tsgolint
   - typescript
+  - zod # for docs/examples
 
 saveExact: true
 

@@ -1,73 +1,37 @@
-/** A queue whose jobs are each handed to one worker, whichever node it asks: `node docs/examples/job-queue.ts`. */
+/** A queue that hands each job to one worker, without polling: `node docs/examples/job-queue.ts`. */
+import { defineApplication } from "quorate/client";
 import { startCluster } from "quorate/node";
-import type { Application } from "quorate/node";
+import { z } from "zod";
 
-type Command =
-  | { readonly add: string }
-  | { readonly take: string }
-  | { readonly finish: string; readonly worker: string };
-
-/** Jobs that wait, and who works on which of the others. All nodes apply the same commands in order. */
-class JobQueue implements Application {
-  #waiting: string[] = [];
-  /** The job of each worker that has one. */
-  #taken = new Map<string, string>();
-
-  apply(command: Uint8Array): Uint8Array {
-    return encode(this.#do(JSON.parse(Buffer.from(command).toString()) as Command));
-  }
-
-  save(): Uint8Array {
-    return encode([this.#waiting, [...this.#taken]]);
-  }
-
-  load(state: Uint8Array): void {
-    const saved = JSON.parse(Buffer.from(state).toString()) as [string[], [string, string][]];
-    this.#waiting = saved[0];
-    this.#taken = new Map(saved[1]);
-  }
-
-  #do(command: Command): string | null {
-    if ("add" in command) {
-      this.#waiting.push(command.add);
-      return command.add;
-    }
-    if ("finish" in command) {
-      if (this.#taken.get(command.worker) === command.finish) this.#taken.delete(command.worker);
-      return command.finish;
-    }
-    // An answer can be lost. A worker that asks again gets the same job until it has finished it.
-    const job = this.#taken.get(command.take) ?? this.#waiting.shift() ?? null;
-    if (job !== null) this.#taken.set(command.take, job);
+const jobQueue = defineApplication({ waiting: [] as string[], taken: new Map<string, string>() })
+  .command("add", z.string(), ({ waiting }, job) => waiting.push(job))
+  .command("take", z.string(), ({ waiting, taken }, worker) => {
+    // A worker that restarts gets the same job, until it has finished it.
+    const job = taken.get(worker) ?? waiting.shift();
+    if (job !== undefined) taken.set(worker, job);
     return job;
+  })
+  .command("finish", z.string(), ({ taken }, worker) => taken.delete(worker))
+  .query("next", z.string(), ({ waiting, taken }, worker) => taken.get(worker) ?? waiting[0]);
+
+await using cluster = await startCluster({ application: jobQueue });
+const queue = cluster.client.application<typeof jobQueue>();
+
+async function takeJob(worker: string): Promise<string> {
+  for (;;) {
+    // Waiting writes nothing to the log. Another worker may take the job first.
+    await queue.query("next", worker, { waitMs: Infinity });
+    const job = await queue.apply("take", worker);
+    if (job !== undefined) return job;
   }
 }
 
-function encode(value: unknown): Uint8Array {
-  return Buffer.from(JSON.stringify(value));
-}
+const workers = ["ann", "bob", "cy"];
+const taking = Promise.all(workers.map(takeJob));
+for (const job of ["wash", "dry", "fold"]) await queue.apply("add", job);
+const jobs = await taking;
+console.log(`jobs taken: ${jobs.toSorted().join(", ")}`);
 
-await using cluster = await startCluster({ application: () => new JobQueue() });
-const ask = async (node: number, command: Command): Promise<string | null> => {
-  const answer = await cluster.nodes[node]?.client.apply(encode(command));
-  return JSON.parse(Buffer.from(answer ?? "null").toString()) as string | null;
-};
-
-for (const job of ["wash", "dry", "fold"]) await ask(0, { add: job });
-const workers = ["ann", "bob", "cy", "dan"];
-const jobs = await Promise.all(workers.map((worker, at) => ask(at % 3, { take: worker })));
-console.log(
-  `jobs taken: ${jobs
-    .filter((job) => job !== null)
-    .toSorted()
-    .join(", ")}`,
-);
-console.log(`workers without one: ${jobs.filter((job) => job === null).length}`);
-
-const again = await Promise.all(workers.map((worker) => ask(0, { take: worker })));
-console.log(`asking again gives the same jobs: ${again.every((job, at) => job === jobs[at])}`);
-
-for (const [at, worker] of workers.entries()) {
-  const job = jobs[at];
-  if (typeof job === "string") await ask(0, { finish: job, worker });
-}
+const again = await Promise.all(workers.map(takeJob));
+console.log(`asking again gives the same jobs: ${again.join() === jobs.join()}`);
+for (const worker of workers) await queue.apply("finish", worker);

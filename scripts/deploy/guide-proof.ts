@@ -9,11 +9,12 @@ import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 
 /**
  * manual-hosts.slow.test.ts runs the appendix, the part `systemd` the steps on disks, and the parts
- * `compose` and `archiver` their sections.
+ * `compose` and `archiver` their sections. The steps for a state machine need a project of its author.
  */
 const NOT_RUN = new Set([
   "Compose",
   "A data disk",
+  "Deploy your own state machine",
   "Run the archiver",
   "Restore its archive",
   "Empty a data directory",

@@ -15,7 +15,7 @@ export const LAYERS = {
     values: ["runtime", "arguments", "values"],
     connections: ["security", "connection"],
     requests: ["store", "admin", "backup"],
-    recipes: ["locks", "namespace", "recipes", "revert"],
+    recipes: ["locks", "namespace", "recipes", "revert", "application"],
   },
   checker: {
     input: ["format", "model", "report"],

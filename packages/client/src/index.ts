@@ -57,6 +57,15 @@ export type {
   RequestRetryMessage,
   RequestStartMessage,
 } from "./connection/tracing.ts";
+export type {
+  ApplicationClient,
+  CallArguments,
+  CallResult,
+  CallsByName,
+} from "./application/application-client.ts";
+export type * from "./application/application-types.ts";
+export { defineApplication } from "./application/define-application.ts";
+export { RefusalError } from "./application/refusal-error.ts";
 export type { KeySpace } from "./key-space.ts";
 export {
   BackupError,

@@ -15,6 +15,11 @@ import {
   SHARED_ENTRIES_CAPABILITY,
   SHARED_EVENTS_CAPABILITY,
 } from "@quorate/wire";
+import {
+  type ApplicationClient,
+  createApplicationClient,
+} from "./application/application-client.ts";
+import type { ApplicationTypes } from "./application/application-types.ts";
 import { Auth } from "./admin/auth.ts";
 import { CALLS_OF } from "./backup/read-entries.ts";
 import { BackupSaver, type BackupTarget, type SaveBackupOptions } from "./backup/save-backup.ts";
@@ -173,6 +178,13 @@ export class QuorateClient extends KeySpace {
   /** All endpoints that were configured or discovered so far. */
   get endpoints(): readonly string[] {
     return this.#nodes.endpoints;
+  }
+
+  /** A client for a typed application. It needs only the definition's type: `application<typeof ledger>()`. */
+  application<
+    Definition extends ApplicationTypes = ApplicationTypes,
+  >(): ApplicationClient<Definition> {
+    return createApplicationClient(this);
   }
 
   /** Manages users, roles and permissions. */

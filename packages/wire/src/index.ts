@@ -168,3 +168,5 @@ export {
 export { LOST_FILES_REMEDY, NO_SNAPSHOT_ROOM, shrinkRemedy } from "./protocol/disk-remedies.ts";
 // The name of 0.3.
 export type { LineagePosition as HistoryPosition } from "./protocol/requests/backup.ts";
+export * from "./protocol/typed/typed-messages.ts";
+export * from "./protocol/typed/value-cells.ts";

@@ -25,7 +25,6 @@ written: by the next holder
 refused: by the worker, after it was frozen
 `,
   "job-queue.ts": `jobs taken: dry, fold, wash
-workers without one: 1
 asking again gives the same jobs: true
 `,
 };

@@ -210,6 +210,44 @@ test("installed: on an old Node.js the libraries that need a new one say so", ()
   }
 });
 
+test("installed: a typed application's calls are inferred under the settings of tsc --init", () => {
+  writeProgram(
+    "counter.ts",
+    `import { defineApplication, type StandardSchema } from "quorate/client";
+declare const digits: StandardSchema<number, string>;
+export default defineApplication({ n: 0 })
+  .command("add", digits, (state, n, { index }) => ({ sum: (state.n += n), index }))
+  .query("positive", ({ n }) => (n > 0 ? n : undefined));`,
+  );
+  writeProgram(
+    "caller.ts",
+    `import { QuorateClient } from "@quorate/client";
+import { startCluster } from "quorate/node";
+import counter from "./counter.js";
+await startCluster({ application: counter });
+export const app = new QuorateClient().application<typeof counter>();
+export const { apply, query } = app;
+export const sum: number = (await app.apply("add", "1", { signal: undefined })).sum;
+export const answer: number | null = await app.query("positive");
+// @ts-expect-error There may be no answer.
+(await app.query("positive")).toFixed();
+// @ts-expect-error The schema takes text.
+await app.apply("add", 1);
+// @ts-expect-error The argument is required.
+await app.apply("add");
+// @ts-expect-error It is a query.
+await app.apply("positive");`,
+  );
+  const flags = `--strict --declaration --exactOptionalPropertyTypes --noUncheckedIndexedAccess
+    --verbatimModuleSyntax --skipLibCheck --module nodenext --target esnext --types node --outDir out`;
+  const args = [COMPILER, ...flags.split(/\s+/u), "--typeRoots", NODE_TYPES, "caller.ts"];
+  const { status, stdout } = spawnSync(process.execPath, args, {
+    cwd: installed.project,
+    encoding: "utf8",
+  });
+  assert.equal(status, 0, stdout);
+});
+
 test("installed: what applications import has types for both ways in which TypeScript finds packages", () => {
   const wrong = "// @ts-expect-error A key is text or bytes.\nawait client.get(1);";
   const embedded = `import { startCluster } from "quorate/node";

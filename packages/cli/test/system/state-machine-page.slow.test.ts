@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -16,8 +16,8 @@ const HEALTHY = ["status", "--wait", "healthy", "--timeout", "60s"];
 /** Writes a version of the ledger with these further members, and returns its path. */
 function ledgerWith({ stateHome }: LocalQuorate, name: string, members: string): string {
   const path = join(stateHome, `${name}.mjs`);
-  const source = `import { Ledger } from ${JSON.stringify(LEDGER)};
-    export default new (class extends Ledger { ${members} })();`;
+  const source = `import ledger from ${JSON.stringify(LEDGER)};
+    export default Object.assign(ledger(), { ${members} });`;
   writeFileSync(path, source);
   return path;
 }
@@ -26,13 +26,16 @@ function ledgerWith({ stateHome }: LocalQuorate, name: string, members: string):
 async function openAccounts(quorate: LocalQuorate): Promise<() => Promise<void>> {
   const apply = (text: string): Promise<string> =>
     quorate.succeed("apply", text, "--timeout", "60s");
-  await apply("open ann 9000");
-  await apply("open bob 0");
+  await apply('open {"name":"ann","amount":9000}');
+  await apply('open {"name":"bob","amount":0}');
   let moved = 0;
   return async () => {
-    await apply("transfer ann bob 1");
+    await apply('transfer {"from":"ann","to":"bob","amount":1}');
     moved += 1;
-    assert.equal(await apply("balances"), `ann ${9000 - moved}, bob ${moved}, sum 9000\n`);
+    assert.deepEqual(JSON.parse(await quorate.succeed("query", "accounts", "--timeout", "60s")), {
+      ann: { balance: 9000 - moved },
+      bob: { balance: moved },
+    });
   };
 }
 
@@ -43,15 +46,40 @@ test(`${PAGE}: its commands print what it shows`, async (t) => {
   for (const { command, printed } of shellExamplesOf(PAGE)) {
     const { code, stdout, stderr } = await shell.run(command);
     assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
-    if (command.includes("quorate apply")) assert.equal(stdout, printed, command);
+    if (/quorate (?:apply|query)/u.test(command)) assert.equal(stdout, printed, command);
   }
-  assert.equal(await quorate.succeed("apply", "balances"), "ann 70, bob 80, sum 150\n");
+  const refused = await quorate.fail(
+    1,
+    "apply",
+    "transfer",
+    '{"from":"ann","to":"bob","amount":71}',
+  );
+  assert.match(refused.stderr, /noFunds: ann has 70/u);
+  assert.match((await quorate.fail(2, "apply", "open", "{}")).stderr, /not valid: name/u);
+  assert.match((await quorate.fail(2, "apply", "open", "ann")).stderr, /not JSON/u);
+  assert.match(await quorate.succeed("query", "accounts", "-o", "json"), /"balance": 80/u);
+});
+
+test("up --secure --app: the user of its hint can send commands and queries", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 1);
+  await quorate.up("-n", "1", "--secure", "--app", LEDGER);
+  const [hint = ""] = /user add .* --out/u.exec(await quorate.succeed("up")) ?? [];
+  const file = join(quorate.stateHome, "app.creds");
+  await quorate.succeed(...hint.split(" "), file);
+  await quorate.succeed("--credentials", file, "apply", "open", '{"name":"ann","amount":1}');
+  assert.match(await quorate.succeed("--credentials", file, "query", "accounts"), /ann/u);
 });
 
 test(`${PAGE}: its test crashes the ledger`, async (t) => {
-  const [source = "", ...others] = programsOf(PAGE);
+  const [ledger = "", source = "", ...others] = programsOf(PAGE);
+  assert.equal(
+    ledger.trim(),
+    readFileSync(LEDGER, "utf8")
+      .replaceAll(/^\/.*\n/gmu, "")
+      .trim(),
+  );
   assert.deepEqual(others, [], "a new example needs a test");
-  const program = source.replace("docs/examples/ledger.ts", LEDGER);
+  const program = source.replace('"docs/examples/ledger.ts"', JSON.stringify(LEDGER));
   assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
 });
 
@@ -117,7 +145,7 @@ test("a version that hashes differently passes both gates of a rolling restart, 
     /n1 differs.*change its hashVersion/u.test((await quorate.run(["status"])).stderr),
   );
 
-  await quorate.succeed("up", "--app", ledgerWith(quorate, "v2", "hashVersion = 1;"));
+  await quorate.succeed("up", "--app", ledgerWith(quorate, "v2", "hashVersion: 1"));
   for (const [at, id] of ["n1", "n2", "n3"].entries()) {
     await quorate.succeed("restart", id);
     await transfer();

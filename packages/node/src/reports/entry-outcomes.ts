@@ -1,4 +1,4 @@
-import type { LogIndex } from "@quorate/wire";
+import { type LogIndex, readReplyStatus } from "@quorate/wire";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 
 export type EntryOutcome = "applied" | "duplicate" | "refused" | "mixed";
@@ -34,7 +34,10 @@ const REFUSALS: ReadonlySet<KvResult["kind"]> = new Set([
 function outcomeOf(index: LogIndex, result: KvResult): EntryOutcome {
   if (result.kind === "changes") return commonOutcome(index, result.results);
   if ("at" in result && result.at.index !== index) return "duplicate";
-  if (result.kind === "applicationAnswer" && result.original !== undefined) return "duplicate";
+  if (result.kind === "applicationAnswer") {
+    if (result.original !== undefined) return "duplicate";
+    return (readReplyStatus(result.answer) ?? "ok") === "ok" ? "applied" : "refused";
+  }
   // An entry's description shows the branch for success.
   if (result.kind === "txnAnswer" && !result.answer.succeeded) return "refused";
   return REFUSALS.has(result.kind) ? "refused" : "applied";

@@ -1,11 +1,12 @@
 import type { AccessChange, DescribedEntry, LogEntry, Operation } from "@quorate/wire";
-import { decodeConfiguration } from "@quorate/wire";
+import { decodeConfiguration, describeTypedCall } from "@quorate/wire";
 import { startOfText, visibleStart } from "@quorate/wire/text";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { DecodedCommand, ListedChange } from "../kv/commands/kv-command.ts";
 import { memberText } from "./member-events.ts";
 
 const SHOWN_MAX_BYTES = 40;
+const COMMAND_MAX_BYTES = 120;
 const TEXT_MAX_UNITS = 240;
 const LISTED_MAX = 6;
 
@@ -61,12 +62,17 @@ function commandText(command: DecodedCommand): string {
     case "beginEpoch":
       return "begin an epoch (a random id for this leader's term)";
     case "application":
-      return `apply ${shown(command.command)}`;
+      return `apply ${applicationText(command.command)}`;
     case "changeAccess":
       return `change access: ${command.changes.slice(0, LISTED_MAX).map(accessText).join(", ")}`;
     case "invalid":
       return `invalid command: ${command.reason}`;
   }
+}
+
+function applicationText(command: Uint8Array): string {
+  const typed = describeTypedCall(command);
+  return visibleStart(typed === null ? command : Buffer.from(typed), COMMAND_MAX_BYTES);
 }
 
 /** Names only, so that no password hash is shown. */

@@ -1,25 +1,20 @@
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { ARGUMENT_HELP, joinCall, printReply } from "../../keys/application-call.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate apply "transfer ann bob 30"    after quorate up --app ledger.ts
+  quorate apply open '{"name":"ann","amount":100}'    after quorate up --app ledger.ts
 `;
 
 async function apply(context: CommandContext, commandText: string): Promise<void> {
   const command = exactBytes(commandText, "command");
   const reply = await requestKeys(context, { isWrite: true }, (client) => client.apply(command));
-  const { printer } = context;
-  if (printer.format !== "json") {
-    const text = new RecordText(printer);
-    await text.value(reply);
-    await text.end();
-  }
-  printer.document("ApplyResult", { reply: jsonBytes(reply) });
+  const typed = await printReply(context, reply);
+  context.printer.document("ApplyResult", { reply: jsonBytes(reply), ...typed });
 }
 
 export function addApplyCommand({ program, act }: CommandLine): void {
@@ -27,7 +22,10 @@ export function addApplyCommand({ program, act }: CommandLine): void {
     .command("apply")
     .summary("send a command to your own state machine")
     .description("Sends a command to the state machine that the nodes run, and prints its reply.")
-    .argument("<command>", "text, or any bytes")
+    .argument("<command>", "a typed command's name, or any bytes")
+    .argument("[argument]", ARGUMENT_HELP)
     .addHelpText("after", EXAMPLES)
-    .action((command: string) => act((context) => apply(context, command)));
+    .action((command: string, json: string | undefined) =>
+      act((context) => apply(context, joinCall(command, json))),
+    );
 }

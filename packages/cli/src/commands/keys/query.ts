@@ -4,7 +4,7 @@ import { Option } from "commander";
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
-import { RecordText } from "../../keys/record-text.ts";
+import { ARGUMENT_HELP, joinCall, printReply } from "../../keys/application-call.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -12,8 +12,8 @@ import { requestKeys } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate query balances                        after quorate up --app ledger.ts
-  quorate query balances --consistency stale    one node's copy; works without a quorum
+  quorate query accounts                        after quorate up --app ledger.ts
+  quorate query accounts --consistency stale    one node's copy; works without a quorum
 
 Without an answer it exits with 3, or with 8 after --wait.
 `;
@@ -32,13 +32,8 @@ async function query(context: CommandContext, queryText: string, flags: QueryFla
     client.query(bytes, { ...freshness, waitMs }),
   );
   if (reply === null) throw noAnswer(waitMs);
-  const { printer } = context;
-  if (printer.format !== "json") {
-    const text = new RecordText(printer);
-    await text.value(reply);
-    await text.end();
-  }
-  printer.document("QueryResult", { reply: jsonBytes(reply) });
+  const typed = await printReply(context, reply);
+  context.printer.document("QueryResult", { reply: jsonBytes(reply), ...typed });
 }
 
 function noAnswer(waitMs: number): CommandError {
@@ -52,7 +47,8 @@ export function addQueryCommand({ program, act }: CommandLine): void {
     .command("query")
     .summary("read your own state machine")
     .description("Sends a query to the state machine that the nodes run, and prints its answer.")
-    .argument("<query>", "text, or any bytes")
+    .argument("<query>", "a typed query's name, or any bytes")
+    .argument("[argument]", ARGUMENT_HELP)
     .addOption(
       new Option("--consistency <level>", "a linearizable query sees every acknowledged command")
         .choices(["linearizable", "stale"])
@@ -69,5 +65,7 @@ export function addQueryCommand({ program, act }: CommandLine): void {
       durationArgument,
     )
     .addHelpText("after", EXAMPLES)
-    .action((text: string, flags: QueryFlags) => act((context) => query(context, text, flags)));
+    .action((text: string, json: string | undefined, flags: QueryFlags) =>
+      act((context) => query(context, joinCall(text, json), flags)),
+    );
 }

@@ -241,7 +241,8 @@ function notSettled(cluster: LocalCluster, report: ClusterReport, waitedMs: numb
 function printAccess({ printer }: CommandContext, { keyPath, file }: LocalCluster): void {
   if (keyPath !== null) {
     printer.line(`TLS and authentication are on. Commands here are the admin, with ${keyPath}`);
-    const add = printer.hints.in("quorate user add app --readwrite app/ --out app.creds");
+    const role = file.app === undefined ? "" : " --role application";
+    const add = printer.hints.in(`quorate user add app --readwrite app/${role} --out app.creds`);
     printer.line(`Credentials for an application:  ${add}`);
   }
   if (file.app !== undefined) {

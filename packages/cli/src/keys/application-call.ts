@@ -1,0 +1,67 @@
+import { inspect } from "node:util";
+import { readReplyStatus, readReplyValue } from "@quorate/wire";
+import { visibleText } from "@quorate/wire/text";
+import type { CommandContext } from "../input/context.ts";
+import { jsonBytes, type JsonValue } from "../output/json.ts";
+import { CommandError } from "../shell/errors.ts";
+import { RecordText } from "./record-text.ts";
+
+export const ARGUMENT_HELP = "for a typed application: the argument, as JSON";
+
+/** A typed application accepts a name and JSON as text, so the shell need not know which kind it calls. */
+export function joinCall(name: string, json: string | undefined): string {
+  if (json === undefined) return name;
+  try {
+    JSON.parse(json);
+  } catch {
+    throw new CommandError("usage", "the argument is not JSON", {
+      why: [`Write an object as '{"name":"ann"}', and a string as '"ann"'.`],
+    });
+  }
+  return `${name} ${json}`;
+}
+
+/**
+ * Prints an application's reply, and returns the fields that a typed one adds to the JSON document.
+ *
+ * @throws CommandError if a typed application did not accept the call.
+ */
+export async function printReply(
+  { printer }: CommandContext,
+  reply: Uint8Array,
+): Promise<Record<string, JsonValue>> {
+  const json = readReplyStatus(reply) === null ? null : toJson(readResult(reply));
+  if (printer.format !== "json") {
+    const text = new RecordText(printer);
+    await text.value(json === null ? reply : Buffer.from(json ?? "ok"));
+    await text.end();
+  }
+  return json === null ? {} : { result: JSON.parse(json ?? "null") as JsonValue };
+}
+
+function readResult(reply: Uint8Array): unknown {
+  const [status, value] = [readReplyStatus(reply), readReplyValue(reply)];
+  if (status === "ok") return value;
+  const message = status === "refused" ? [...new Set(value as string[])].join(": ") : String(value);
+  throw new CommandError(status === "invalid" ? "usage" : "failed", visibleText(message));
+}
+
+function toJson(result: unknown): string | undefined {
+  try {
+    return JSON.stringify(result, replaceForJson);
+  } catch {
+    // JSON has no cycles, but the command has been applied, so this must not fail.
+    return JSON.stringify(inspect(result));
+  }
+}
+
+function replaceForJson(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  // `value` has already been through a Buffer's `toJSON`.
+  const original = this[key];
+  if (original instanceof Uint8Array) return jsonBytes(original);
+  if (value instanceof Map) return Object.fromEntries(value);
+  if (value instanceof Set) return [...value];
+  const isBeyondJson =
+    typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value));
+  return isBeyondJson ? String(value) : value;
+}

@@ -1,0 +1,84 @@
+import { encodeTypedCall, isCallName, readReplyStatus, readReplyValue } from "@quorate/wire";
+import { invalidArgument } from "../arguments/invalid-argument.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
+import type { RequestOptions } from "../connection/client-options.ts";
+import { reasonOf } from "../recipes/decoder.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import type { QueryOptions } from "../store/query.ts";
+import type { ApplicationTypes, CallSignature } from "./application-types.ts";
+import { RefusalError } from "./refusal-error.ts";
+
+/** The signatures of a definition's commands or queries, by name. */
+export type CallsByName<
+  Definition extends ApplicationTypes,
+  Kind extends "commands" | "queries",
+> = {
+  [Call in NonNullable<Definition["types"]>[Kind] as Call["name"]]: Call;
+};
+
+/** A call's argument, which may be left out if its schema allows that, and its options. */
+export type CallArguments<Call, Options> =
+  Call extends CallSignature<string, infer Input>
+    ? undefined extends Input
+      ? [input?: Input, options?: Options]
+      : [input: Input, options?: Options]
+    : never;
+
+/** What a call resolves with. */
+export type CallResult<Call> = Call extends CallSignature ? Call["result"] : never;
+
+/** Calls a typed application. A call rejects with its handler's `RefusalError`, or with `invalid` for bad input or a failed handler. */
+export interface ApplicationClient<Definition extends ApplicationTypes = ApplicationTypes> {
+  /** Runs a command once, through failovers, and resolves with its result. */
+  apply<Name extends keyof CallsByName<Definition, "commands">>(
+    name: Name,
+    ...rest: CallArguments<CallsByName<Definition, "commands">[Name], OrDefault<RequestOptions>>
+  ): Promise<CallResult<CallsByName<Definition, "commands">[Name]>>;
+  /** Runs a query, which writes no log entry. Resolves with null if it has no answer within `waitMs`. */
+  query<Name extends keyof CallsByName<Definition, "queries">>(
+    name: Name,
+    ...rest: CallArguments<CallsByName<Definition, "queries">[Name], OrDefault<QueryOptions>>
+  ): Promise<CallResult<CallsByName<Definition, "queries">[Name]>>;
+}
+
+interface ByteClient {
+  apply(command: Uint8Array, options?: RequestOptions): Promise<Uint8Array>;
+  query(query: Uint8Array, options?: QueryOptions): Promise<Uint8Array | null>;
+}
+
+export function createApplicationClient<Definition extends ApplicationTypes>(
+  client: ByteClient,
+): ApplicationClient<Definition> {
+  const untyped: unknown = {
+    async apply(name: string, input: unknown, options?: RequestOptions) {
+      return decodeReply(await client.apply(encodeCall(name, input), options), "unknown");
+    },
+    async query(name: string, input: unknown, options?: QueryOptions) {
+      const reply = await client.query(encodeCall(name, input), options);
+      return reply === null ? null : decodeReply(reply, "notApplied");
+    },
+  };
+  return untyped as ApplicationClient<Definition>;
+}
+
+function encodeCall(name: string, input: unknown): Uint8Array {
+  if (!isCallName(name)) throw invalidArgument("name", name, "the name of a command or a query");
+  try {
+    return encodeTypedCall(name, input);
+  } catch (cause) {
+    const message = `the argument of ${name} is not valid: ${reasonOf(cause)}`;
+    throw new RequestError("invalid", "notApplied", { message, cause });
+  }
+}
+
+function decodeReply(reply: Uint8Array, outcomeIfUntyped: RequestError["outcome"]): unknown {
+  const status = readReplyStatus(reply);
+  if (status === null) {
+    const message = "the cluster's application was not made with defineApplication";
+    throw new RequestError("invalid", outcomeIfUntyped, { message });
+  }
+  const value = readReplyValue(reply);
+  if (status === "ok") return value;
+  if (status === "refused") throw new RefusalError(...(value as [string, string]));
+  throw new RequestError("invalid", "notApplied", { message: String(value) });
+}

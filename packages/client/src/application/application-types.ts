@@ -1,0 +1,85 @@
+import type { Validator } from "../recipes/decoder.ts";
+
+/** One member's instance of a typed application, with the interface of bytes that a node runs. */
+export interface TypedApplication {
+  /** Lets the node call `query`. */
+  readonly answersQueries: true;
+  /** As given to `defineApplication`. */
+  readonly hashVersion: number;
+  /** Runs a command. One that fails changes nothing, and its reply says why. */
+  apply(command: Uint8Array, context?: HandlerContext): Uint8Array;
+  /** Runs a query. Null if it has no answer yet. */
+  query(query: Uint8Array): Uint8Array | null;
+  /** Returns the whole state. */
+  save(): Uint8Array;
+  /** Replaces the whole state. */
+  load(state: Uint8Array): void;
+  /** Covers everything that a handler can observe, including the order of keys. */
+  hash(): Uint8Array;
+}
+
+/** Where and when a command entered the log. It is the same on every member. */
+export interface HandlerContext {
+  /** The index of its log entry. */
+  readonly index: number;
+  /** The leader's clock, in ms since 1970. It can go back. */
+  readonly timeMs: number;
+}
+
+/** The types of one command or query. */
+export interface CallSignature<Name = string, Input = unknown, Result = unknown> {
+  /** What the caller names. */
+  readonly name: Name;
+  /** What the caller passes. */
+  readonly input: Input;
+  /** What the caller receives. */
+  readonly result: Result;
+}
+
+/** What a client needs to know about an {@link ApplicationDefinition}. */
+export interface ApplicationTypes<Commands = CallSignature, Queries = CallSignature> {
+  /** Exists only for the compiler. */
+  readonly types?: { readonly commands: Commands; readonly queries: Queries };
+}
+
+/** A query's result, as its caller receives it: `undefined` becomes null. */
+export type QueryAnswer<Result> = Result extends undefined ? null : Result;
+
+/** A state with its commands and queries. Each method returns a new definition, and calling one creates an instance. */
+export interface ApplicationDefinition<
+  State,
+  Commands = never,
+  Queries = never,
+> extends ApplicationTypes<Commands, Queries> {
+  (): TypedApplication;
+  /** Adds a command. `run` changes the state in place, and must be synchronous and deterministic. */
+  command<Name extends string, Value, Result, Input = Value>(
+    name: Name,
+    input: Validator<Value, Input>,
+    run: (state: State, input: Value, context: HandlerContext) => Result,
+  ): ApplicationDefinition<State, Commands | CallSignature<Name, Input, Result>, Queries>;
+  /** Adds a command without an argument. */
+  command<Name extends string, Result>(
+    name: Name,
+    run: (state: State, input: undefined, context: HandlerContext) => Result,
+  ): ApplicationDefinition<State, Commands | CallSignature<Name, undefined, Result>, Queries>;
+  /** Adds a query. `run` returns null or undefined while it has no answer. */
+  query<Name extends string, Value, Result, Input = Value>(
+    name: Name,
+    input: Validator<Value, Input>,
+    run: (state: State, input: Value) => Result,
+  ): ApplicationDefinition<
+    State,
+    Commands,
+    Queries | CallSignature<Name, Input, QueryAnswer<Result>>
+  >;
+  /** Adds a query without an argument. */
+  query<Name extends string, Result>(
+    name: Name,
+    run: (state: State) => Result,
+  ): ApplicationDefinition<
+    State,
+    Commands,
+    Queries | CallSignature<Name, undefined, QueryAnswer<Result>>
+  >;
+}

@@ -1,0 +1,51 @@
+import { types } from "node:util";
+import { dataKind, isCallName, isScalar, packData } from "@quorate/wire";
+import { type Validator, validatorArgument } from "../recipes/decoder.ts";
+import type { ApplicationDefinition } from "./application-types.ts";
+import { type Declaration, DeclaredApplication, type Handler } from "./declared-application.ts";
+
+/**
+ * Begins a typed state machine with its initial state, a plain object. Add commands and queries to the
+ * result, and export it from the module of the setting `app`. Change `hashVersion` in a release that adds
+ * a field to the state.
+ *
+ * @throws TypeError if the state would not survive a snapshot.
+ */
+export function defineApplication<State extends object>(
+  state: State,
+  options: { readonly hashVersion?: number | undefined } = {},
+): ApplicationDefinition<State> {
+  const initialState = packData(state);
+  if (isScalar(state) || dataKind(state) !== "Object") {
+    throw new TypeError("the initial state must be a plain object, such as { count: 0 }");
+  }
+  const hashVersion = options.hashVersion ?? 0;
+  const declaration = { initialState, hashVersion, command: new Map(), query: new Map() };
+  return define(declaration) as ApplicationDefinition<State>;
+}
+
+function define(declaration: Declaration): unknown {
+  const add = (kind: "command" | "query", name: string, args: unknown[]): unknown => {
+    const label = `the ${kind} ${JSON.stringify(name)}`;
+    if (!isCallName(name)) {
+      throw new TypeError(`${label} needs a name of up to 64 letters, digits or _ . : / -`);
+    }
+    if (declaration[kind].has(name)) throw new TypeError(`${label} is declared twice`);
+    const run = args.at(-1) as Handler["run"];
+    if (typeof run !== "function") throw new TypeError(`${label} needs a handler`);
+    if (args.some((one) => types.isAsyncFunction(one) || types.isGeneratorFunction(one))) {
+      throw new TypeError(`${label} must be synchronous`);
+    }
+    const check =
+      args.length > 1 ? validatorArgument(args[0] as Validator<unknown>) : expectNothing;
+    return define({ ...declaration, [kind]: new Map(declaration[kind]).set(name, { check, run }) });
+  };
+  return Object.assign(() => new DeclaredApplication(declaration), {
+    command: (name: string, ...args: unknown[]) => add("command", name, args),
+    query: (name: string, ...args: unknown[]) => add("query", name, args),
+  });
+}
+
+function expectNothing(input: unknown): void {
+  if (input !== undefined && input !== null) throw new Error("none is expected");
+}

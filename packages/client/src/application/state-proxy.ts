@@ -1,0 +1,127 @@
+import { checkDataKey, notDataError } from "@quorate/wire";
+
+/** Receives everything that a handler does with the state. */
+export interface StateAccess {
+  /** What the handler gets in place of a value of the state. */
+  view(value: unknown): unknown;
+  set(container: object, key: unknown, value: unknown): void;
+  delete(container: object, key: unknown): boolean;
+  /** `start` is within the array, or its length. Returns views of the removed items. */
+  splice(array: unknown[], start: number, count: number, items: readonly unknown[]): unknown[];
+}
+
+type Methods = Record<string | symbol, unknown>;
+
+/** A proxy for a plain object, an array, a Map or a Set, which never exposes the objects inside it. */
+export function createProxy(target: object, access: StateAccess): object {
+  const isCollection = target instanceof Map || target instanceof Set;
+  let methods: Methods | undefined;
+  return new Proxy(target, {
+    get(_, key): unknown {
+      if (Object.hasOwn(target, key)) return access.view(Reflect.get(target, key));
+      // Objects inherit nothing, or a caller's key such as "constructor" would lead out of the state.
+      if (key === "__proto__" || !(isCollection || Array.isArray(target))) return undefined;
+      methods ??= isCollection ? collectionMethods(target, access) : arrayMethods(target, access);
+      if (Object.hasOwn(methods, key)) return methods[key];
+      const inherited: unknown = Reflect.get(target, key);
+      // The other methods of a Set, such as `union`, only read its members, which are primitives.
+      const isReader = target instanceof Set && key !== "constructor";
+      return isReader && typeof inherited === "function" ? inherited.bind(target) : inherited;
+    },
+    has: (_, key) =>
+      isCollection || Array.isArray(target) ? key in target : Object.hasOwn(target, key),
+    getOwnPropertyDescriptor(_, key) {
+      const property = Reflect.getOwnPropertyDescriptor(target, key);
+      return property === undefined
+        ? undefined
+        : { ...property, value: access.view(property.value) };
+    },
+    set(_, key, value) {
+      if (typeof key === "symbol") throw notDataError("a symbol key");
+      if (isCollection) throw notDataError("a property of a Map or Set", key);
+      if (Array.isArray(target)) setInArray(target, key, value, access);
+      else access.set(target, key, value);
+      return true;
+    },
+    deleteProperty(_, key) {
+      if (Array.isArray(target)) throw notDataError("a gap in an array", key);
+      if (!isCollection) access.delete(target, key);
+      return true;
+    },
+    defineProperty: refuseReflection,
+    preventExtensions: refuseReflection,
+    setPrototypeOf: refuseReflection,
+  });
+}
+
+function refuseReflection(): never {
+  throw notDataError("a frozen object, a property descriptor or a prototype");
+}
+
+function setInArray(array: unknown[], key: string, value: unknown, access: StateAccess): void {
+  const text = key === "length" ? String(value) : key;
+  if (!/^(?:0|[1-9]\d*)$/u.test(text) || Number(text) > array.length) {
+    throw notDataError("a gap or an extra property in an array", key);
+  }
+  if (key === "length") access.splice(array, Number(text), Infinity, []);
+  else access.splice(array, Number(text), 1, [value]);
+}
+
+/** The built-in ones would move every item through the proxy. */
+function arrayMethods(array: unknown[], access: StateAccess): Methods {
+  const insert = (start: number, items: unknown[]): number => {
+    access.splice(array, start, 0, items);
+    return array.length;
+  };
+  return {
+    push: (...items: unknown[]) => insert(array.length, items),
+    unshift: (...items: unknown[]) => insert(0, items),
+    pop: () => access.splice(array, Math.max(0, array.length - 1), 1, [])[0],
+    shift: () => access.splice(array, 0, 1, [])[0],
+    splice(...args: unknown[]) {
+      const from = toInteger(args[0]);
+      const start = from < 0 ? Math.max(0, array.length + from) : Math.min(from, array.length);
+      const count = args.length === 1 ? Infinity : Math.max(0, toInteger(args[1]));
+      return access.splice(array, start, count, args.slice(2));
+    },
+  };
+}
+
+function toInteger(value: unknown): number {
+  return Number.isNaN(Number(value)) ? 0 : Math.trunc(Number(value));
+}
+
+function collectionMethods(
+  target: Map<unknown, unknown> | Set<unknown>,
+  access: StateAccess,
+): Methods {
+  function* entries(): Generator<[unknown, unknown]> {
+    for (const [key, value] of target.entries()) yield [key, access.view(value)];
+  }
+  const set = (key: unknown, value?: unknown): unknown => {
+    access.set(target, checkDataKey(key), value);
+    return access.view(target);
+  };
+  const methods: Methods = {
+    has: (key: unknown) => target.has(key),
+    keys: () => target.keys(),
+    valueOf: () => access.view(target),
+    delete: (key: unknown) => access.delete(target, key),
+    clear() {
+      for (const key of target.keys()) access.delete(target, key);
+    },
+    forEach(visit: (...args: unknown[]) => void, self: unknown) {
+      for (const [key, value] of entries()) visit.call(self, value, key, access.view(target));
+    },
+  };
+  if (target instanceof Set) return Object.assign(methods, { add: (key: unknown) => set(key) });
+  return Object.assign(methods, {
+    get: (key: unknown) => access.view(target.get(key)),
+    set,
+    entries,
+    [Symbol.iterator]: entries,
+    *values() {
+      for (const value of target.values()) yield access.view(value);
+    },
+  });
+}

@@ -1,0 +1,125 @@
+import { setOwn } from "@quorate/wire";
+
+/** The entries of a Map, a Set or a plain object. */
+interface Entries {
+  has(key: unknown): boolean;
+  get(key: unknown): unknown;
+  set(key: unknown, value: unknown): void;
+  delete(key: unknown): void;
+  keys(): Iterable<unknown>;
+}
+
+const SPREAD_MAX_ITEMS = 1000;
+
+/**
+ * The order of insertion in each container that has had a deletion. It lets a rollback put a key back in
+ * its place, without a search for that place at every deletion.
+ */
+const insertionRanks = new WeakMap<object, Map<unknown, number>>();
+let nextRank = 0;
+
+/** Changes containers in place, and can restore them exactly, including the order of their keys. */
+export class UndoLog {
+  readonly #steps: (() => void)[] = [];
+  readonly #disordered = new Set<object>();
+
+  set(container: object, key: unknown, value: unknown): void {
+    const entries = asEntries(container);
+    if (entries.has(key)) {
+      const old = entries.get(key);
+      this.#steps.push(() => entries.set(key, old));
+    } else {
+      insertionRanks.get(container)?.set(key, nextRank++);
+      this.#steps.push(() => {
+        entries.delete(key);
+        insertionRanks.get(container)?.delete(key);
+      });
+    }
+    entries.set(key, value);
+  }
+
+  delete(container: object, key: unknown): boolean {
+    const entries = asEntries(container);
+    if (!entries.has(key)) return false;
+    const ranks = rankKeys(container);
+    const [old, rank = 0] = [entries.get(key), ranks.get(key)];
+    this.#steps.push(() => {
+      entries.set(key, old);
+      ranks.set(key, rank);
+      this.#disordered.add(container);
+    });
+    entries.delete(key);
+    ranks.delete(key);
+    return true;
+  }
+
+  splice(array: unknown[], start: number, count: number, items: readonly unknown[]): unknown[] {
+    const removed = splice(array, start, count, items);
+    this.#steps.push(() => splice(array, start, items.length, removed));
+    return removed;
+  }
+
+  overwrite(target: Date | Uint8Array, source: Date | Uint8Array): void {
+    const old = target instanceof Date ? new Date(target) : new Uint8Array(target);
+    this.#steps.push(() => overwrite(target, old));
+    overwrite(target, source);
+  }
+
+  rollBack(): void {
+    for (const step of this.#steps.toReversed()) step();
+    for (const container of this.#disordered) {
+      const entries = asEntries(container);
+      for (const [key] of [...rankKeys(container)].toSorted((a, b) => a[1] - b[1])) {
+        const value = entries.get(key);
+        entries.delete(key);
+        entries.set(key, value);
+      }
+    }
+  }
+}
+
+export function asEntries(container: object): Entries {
+  if (container instanceof Map) return container;
+  if (container instanceof Set) {
+    return {
+      has: (key) => container.has(key),
+      get: (key) => key,
+      set: (key) => container.add(key),
+      delete: (key) => container.delete(key),
+      keys: () => container,
+    };
+  }
+  return {
+    has: (key: string) => Object.hasOwn(container, key),
+    get: (key: string): unknown =>
+      Object.hasOwn(container, key) ? Reflect.get(container, key) : undefined,
+    set: (key: string, value) => setOwn(container, key, value),
+    delete: (key: string) => Reflect.deleteProperty(container, key),
+    keys: () => Object.keys(container),
+  };
+}
+
+function rankKeys(container: object): Map<unknown, number> {
+  const ranks =
+    insertionRanks.get(container) ??
+    new Map(Array.from(asEntries(container).keys(), (key) => [key, nextRank++]));
+  insertionRanks.set(container, ranks);
+  return ranks;
+}
+
+function splice(
+  array: unknown[],
+  start: number,
+  count: number,
+  items: readonly unknown[],
+): unknown[] {
+  if (items.length <= SPREAD_MAX_ITEMS) return array.splice(start, count, ...items);
+  const tail = array.splice(start);
+  for (const item of [...items, ...tail.splice(count)]) array.push(item);
+  return tail;
+}
+
+function overwrite(target: Date | Uint8Array, source: Date | Uint8Array): void {
+  if (target instanceof Date) target.setTime(Number(source));
+  else target.set(source as Uint8Array);
+}

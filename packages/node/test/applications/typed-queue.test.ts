@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { defineApplication, RefusalError } from "@quorate/client/lib";
+import { z } from "zod";
+import { test } from "./scene.ts";
+
+const jobQueue = defineApplication({ waiting: [] as number[] })
+  .command("add", z.object({ job: z.number() }), ({ waiting }, { job }) => {
+    if (waiting.includes(job)) throw new RefusalError("duplicate", `${job} is waiting`);
+    return waiting.push(job);
+  })
+  .command("take", ({ waiting }) => waiting.shift())
+  .query("next", ({ waiting }) => waiting[0]);
+
+test("typed queue: fifty waiting workers write no entry, and take each job once across a killed leader", async (scene) => {
+  const cluster = await scene.cluster({ applicationOf: jobQueue });
+  const connect = (name: string) =>
+    scene
+      .program(name, { endpoints: cluster.endpoints, timeoutMs: 30_000 })
+      .client.application<typeof jobQueue>();
+  const jobs = Array.from({ length: 50 }, (_, job) => job);
+  const taken: number[] = [];
+  await scene.runFor(2000);
+  const before = cluster.leader?.view()?.commitIndex;
+  assert.ok(before !== undefined);
+  // A simulated node accepts few connections, so ten workers share each client.
+  const clients = ["a", "b", "c", "d", "e"].map(connect);
+  const queues = clients.flatMap((queue) => Array.from({ length: 10 }, () => queue));
+  const workers = queues.map(async (queue) => {
+    let job: number | undefined;
+    while (job === undefined) {
+      await queue.query("next", undefined, { waitMs: Infinity });
+      job = await queue.apply("take");
+    }
+    taken.push(job);
+  });
+  await scene.runFor(10_000);
+  assert.equal(cluster.leader?.view()?.commitIndex, before);
+
+  const producer = connect("producer");
+  const add = (some: number[]) => Promise.all(some.map((job) => producer.apply("add", { job })));
+  const first = add(jobs.slice(0, 25));
+  assert.ok(await scene.runUntil(() => taken.length > 0, 10_000));
+  assert.ok(cluster.leader !== null);
+  cluster.leader.crash(false);
+  await scene.until(Promise.all([first, add(jobs.slice(25)), ...workers]), 60_000);
+  assert.deepEqual(
+    taken.toSorted((a, b) => a - b),
+    jobs,
+  );
+});
+
+test("typed queue: a refusal and bad input fail only their caller, and the log shows them as refused", async (scene) => {
+  const cluster = await scene.cluster({ applicationOf: jobQueue });
+  const { client } = scene.program("producer", { endpoints: cluster.endpoints });
+  const queue = client.application<typeof jobQueue>();
+  const invalid = { code: "invalid", outcome: "notApplied" };
+  assert.equal(await scene.until(queue.query("next")), null);
+  assert.equal(await scene.until(queue.apply("add", { job: 7 })), 1);
+  await assert.rejects(scene.until(queue.apply("add", { job: 7 })), {
+    ...invalid,
+    refusal: "duplicate",
+    message: "7 is waiting",
+  });
+  // @ts-expect-error -- A job is a number.
+  await assert.rejects(scene.until(queue.apply("add", { job: "8" })), invalid);
+  // @ts-expect-error -- It is a command.
+  await assert.rejects(scene.until(queue.query("take")), invalid);
+  assert.equal(await scene.until(queue.query("next")), 7);
+  const log = await scene.until(client.inspect(cluster.leader?.address ?? "").log(20));
+  assert.deepEqual(
+    log
+      .filter(({ kind }) => kind === "application")
+      .map(({ text, outcome }) => `${text} ${outcome}`),
+    [
+      "apply add { job: 7 } applied",
+      "apply add { job: 7 } refused",
+      "apply add { job: '8' } refused",
+    ],
+  );
+});

@@ -1,0 +1,207 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defineApplication, RefusalError } from "@quorate/client/lib";
+import {
+  encodeTypedCall,
+  packData,
+  readReplyStatus,
+  readReplyValue,
+  unpackData,
+} from "@quorate/wire";
+import fc from "fast-check";
+import { z } from "zod";
+
+function decode(reply: Uint8Array | null): [string | null, unknown] {
+  assert.ok(reply !== null);
+  return [readReplyStatus(reply), readReplyValue(reply)];
+}
+
+/** A member that runs any function as a command or a query. */
+function createMember<State extends object>(initial: State) {
+  let handler: (state: State) => unknown;
+  const application = defineApplication(initial)
+    .command("run", (state) => handler(state))
+    .query("run", (state) => handler(state))();
+  const run = (next: typeof handler, method: "apply" | "query" = "apply") => {
+    handler = next;
+    return decode(application[method](Buffer.from("run")));
+  };
+  return { application, run };
+}
+
+const createState = () => ({
+  list: [{ n: 1 }, { n: 2 }, { n: 3 }],
+  map: new Map([0, 1, 2].map((n) => [n, { n }])),
+  set: new Set([0, 1, 2]),
+  record: { k0: { n: 0 }, k1: { n: 1 } } as Record<string, unknown>,
+  date: new Date(5),
+  bytes: Uint8Array.of(1, 2),
+});
+type Change = (state: ReturnType<typeof createState>, n: number) => unknown;
+
+const CHANGES: readonly Change[] = [
+  ({ list }, n) => list.push({ n }),
+  ({ list }, n) => list.unshift({ n }, { n: -0 }),
+  ({ list }) => list.shift(),
+  ({ list }) => list.pop(),
+  ({ list }, n) => list.splice(n - 2, n, { n }),
+  ({ list }, n) => list.splice(n),
+  ({ list }) => void list.sort((a, b) => b.n - a.n),
+  ({ list }, n) => (list.length = Math.min(n, list.length)),
+  ({ list }) => list.map((item) => item.n++),
+  (state, n) => (state.list = state.list.filter((item) => item.n !== n)),
+  ({ map, list }, n) => map.set(n, list[0] ?? { n }),
+  ({ map }, n) => map.delete(n),
+  ({ map }) => map.clear(),
+  ({ map, list }) => Array.from(map.values(), (item) => [item.n++, list.indexOf(item)]),
+  ({ set }, n) => [...set.add(n + 3)],
+  ({ set }, n) => set.delete(n),
+  (state, n) => (state.record[`k${n}`] = { state, date: state.date, item: state.list[n] }),
+  ({ record }, n) => Reflect.deleteProperty(record, `k${n}`),
+  ({ date }, n) => date.setTime(n),
+  ({ bytes }, n) => bytes.fill(n),
+];
+
+test("typed state: commands match plain JavaScript, refusals change nothing, and snapshots make no difference", () => {
+  const steps = fc.array(fc.tuple(fc.constantFrom(...CHANGES), fc.nat(3)));
+  const property = fc.property(fc.array(fc.tuple(steps, fc.boolean())), (commands) => {
+    const model = createState();
+    const [steady, restored] = [createMember(model), createMember(model)];
+    for (const [changes, isRefused] of commands) {
+      const handler = (state: typeof model) => {
+        const results = changes.map(([change, n]) => change(state, n));
+        if (isRefused) throw new RefusalError("no");
+        return results;
+      };
+      const expected = isRefused ? ["refused", ["no", "no"]] : ["ok", handler(model)];
+      restored.application.load(steady.application.save());
+      for (const { run, application } of [steady, restored]) {
+        assert.deepEqual(run(handler), expected);
+        assert.deepEqual(application.hash(), defineApplication(model)().hash());
+      }
+    }
+  });
+  fc.assert(property, { numRuns: 150, seed: 1 });
+});
+
+test("typed state: a query that changes anything fails, and the state stays as it was", () => {
+  const { application, run } = createMember(createState());
+  const before = application.hash();
+  for (const change of CHANGES) {
+    assert.match(run((state) => change(state, 1), "query").join(), /^failed.*a query must not/u);
+    assert.deepEqual(application.hash(), before);
+  }
+});
+
+test("typed values: those that MessagePack would change survive exactly, in their own memory", () => {
+  const value = [
+    [undefined, null, -0, Number.NaN, -Infinity, 2 ** 53, 1n, -(2n ** 2000n), new Date(-1)],
+    ["\uD800", `\uFEFF${"é".repeat(100)}`, `${"x".repeat(100)}\uDC00`],
+    [JSON.parse('{"__proto__":{"a":1},"constructor":1}'), Object.create(null), { a: undefined }],
+    [Buffer.from("a"), new Uint8Array(70_000).fill(1), new Map([[1n, new Set(["1", 1])]])],
+  ];
+  const bytes = packData(value);
+  const copy = unpackData(bytes);
+  bytes.fill(0);
+  assert.deepEqual(copy, value);
+});
+
+test("typed values: the encoding in logs and snapshots is fixed", () => {
+  const shared = [-0, 255n];
+  const hex = Buffer.from(packData({ a: shared, b: shared })).toString("hex");
+  assert.equal(hex, "0000001697920002a161920202a162920801920901920aa26666");
+});
+
+test("typed state: a list that is deeper than the stack survives a snapshot", () => {
+  const { application, run } = createMember({ head: {} });
+  run((state) => {
+    for (let at = 0; at < 20_000; at += 1) state.head = { next: state.head };
+  });
+  const before = application.hash();
+  assert.ok(application.save().length > 20_000);
+  application.load(application.save());
+  assert.deepEqual(application.hash(), before);
+});
+
+test("typed state: a value that a snapshot would lose is refused initially, in a change and in a result", () => {
+  const { application, run } = createMember({ list: [] as unknown[] });
+  const before = application.hash();
+  const getter = Object.defineProperty({}, "a", { get: () => 1, enumerable: true });
+  const instances = [new URL("a:b"), new (class extends Map {})(), /a/u, new Float32Array(1)];
+  const gap = Object.assign([], { length: 2 });
+  for (const bad of [...instances, getter, gap, () => 1, Symbol("a"), new Set([{}])]) {
+    const message = /would not survive|must be primitives/u;
+    assert.throws(() => defineApplication({ bad }), message);
+    assert.match(run(({ list }) => [list.push(1, { bad }), list.shift()]).join(), message);
+    assert.match(run(({ list }) => [list.push(1), bad]).join(), message);
+    assert.deepEqual(application.hash(), before);
+  }
+});
+
+test("typed state: a reference that outlives its command cannot change the state", () => {
+  const { run } = createMember({ lists: [] as number[][] });
+  const own = [1];
+  let leaked: number[][] = [];
+  run(({ lists }) => [(leaked = lists).push(own), own.push(2)]);
+  own.push(3);
+  assert.throws(() => leaked[0]?.push(4), /has returned/u);
+  assert.deepEqual(
+    run(({ lists }) => lists),
+    ["ok", [[1, 2]]],
+  );
+});
+
+test("typed state: __proto__ and constructor are ordinary keys", () => {
+  const { run } = createMember<Record<string, { n: number }>>({});
+  for (const key of ["__proto__", "constructor"]) {
+    for (const count of [1, 2]) {
+      assert.deepEqual(
+        run((state) => ++(state[key] ??= { n: 0 }).n),
+        ["ok", count],
+      );
+    }
+  }
+});
+
+test("typed state: a version with a new field gets the same state from an old snapshot as from the log", () => {
+  const initial = { a: 0, added: 7, gone: 0 };
+  const [old, replayed] = [createMember({ a: 0, gone: 0 }), createMember(initial)];
+  for (const { run } of [old, replayed]) {
+    run((state) => [state.a++, Reflect.deleteProperty(state, "gone")]);
+  }
+  const restored = defineApplication(initial)();
+  restored.load(old.application.save());
+  assert.deepEqual(restored.hash(), replayed.application.hash());
+  assert.notDeepEqual(restored.hash(), old.application.hash());
+});
+
+test("typed calls: bad names, bytes, input and asynchronous code get a reply and change nothing", () => {
+  const definition = defineApplication({ n: 0 })
+    .command("add", z.number(), (state, n) => (state.n += n))
+    .command(
+      "check",
+      z.any().refine(() => Promise.resolve(true)),
+      (state) => state.n++,
+    )
+    .command("later", (state) => Promise.resolve(state.n++).then(() => state.n++));
+  const application = definition();
+  const cycle: unknown[] = [];
+  cycle.push(cycle);
+  for (const [call, message] of [
+    ["", /unknown command/u],
+    ["constructor", /unknown command "constructor".*add, check, later/u],
+    ["add {", /neither JSON/u],
+    ['add "1"', /expected number/u],
+    [encodeTypedCall("add", 1000).subarray(0, -1), /neither JSON/u],
+    [encodeTypedCall("add", cycle), /deeper than 64/u],
+    ["check 1", /schema returned a promise/u],
+    ["later 1", /none is expected/u],
+    ["later", /handler returned a promise/u],
+  ] as const) {
+    assert.match(decode(application.apply(Buffer.from(call))).join(), message);
+  }
+  assert.deepEqual(decode(application.apply(Buffer.from("add 2"))), ["ok", 2]);
+  assert.throws(() => definition.command("add", () => 1), /twice/u);
+  assert.throws(() => definition.command("a b", () => 1), /needs a name/u);
+  assert.throws(() => definition.query("a", async () => await Promise.resolve(1)), /synchronous/u);
+});

@@ -1,0 +1,106 @@
+/**
+ * The bytes of a typed application. A call is a name, and then nothing, a space and JSON, or the mark and
+ * a packed value. A reply is the mark, a status and a packed value.
+ */
+import { inspect } from "node:util";
+import { unpackFields } from "../codec/body-reader.ts";
+import { packFrame } from "../codec/body-writer.ts";
+import { FRAME_PREFIX_BYTES } from "../limits.ts";
+import { flatten, type FlattenOptions, unflatten } from "./value-cells.ts";
+
+/** Neither UTF-8 nor MessagePack uses 0xc1, so other applications' bytes are not mistaken for these. */
+const MARK = Buffer.from("\u00C1QTA1", "latin1");
+const STATUSES = ["ok", "refused", "invalid", "failed"] as const;
+const NAME = /^[\w.:/-]{1,64}/u;
+const FRAME_CELLS = 1024;
+const DESCRIBED_MAX_BYTES = 4096;
+
+/** With `refused`, the value is the refusal's name and message. With the last two, it is a message. */
+export type TypedStatus = (typeof STATUSES)[number];
+
+/** Equal values give equal bytes: their cells, in frames. @throws TypeError if it is not plain data. */
+export function packData(value: unknown, options?: FlattenOptions): Uint8Array {
+  const cells = flatten(value, options);
+  const frames: Uint8Array[] = [];
+  for (let at = 0; at < cells.length; at += FRAME_CELLS) {
+    frames.push(packFrame(cells.slice(at, at + FRAME_CELLS), Infinity));
+  }
+  return Buffer.concat(frames);
+}
+
+/** @throws Error if the bytes are malformed. */
+export function unpackData(bytes: Uint8Array): unknown {
+  const buffer = asBuffer(bytes);
+  const cells: unknown[] = [];
+  for (let at = 0; at < buffer.length;) {
+    const start = at + FRAME_PREFIX_BYTES;
+    at = start + buffer.readUInt32BE(at);
+    for (const cell of unpackFields(buffer.subarray(start, at))) cells.push(cell);
+  }
+  return unflatten(cells);
+}
+
+export function isCallName(name: unknown): boolean {
+  return typeof name === "string" && NAME.exec(name)?.[0] === name;
+}
+
+export function encodeTypedCall(name: string, input: unknown): Uint8Array {
+  return Buffer.concat([
+    Buffer.from(name),
+    ...(input === undefined ? [] : [MARK, packData(input)]),
+  ]);
+}
+
+/** Empty if the call does not begin with a name. */
+export function readCallName(call: Uint8Array): string {
+  return NAME.exec(asBuffer(call).toString("latin1", 0, 64))?.[0] ?? "";
+}
+
+/** @throws Error if the bytes after the name are malformed. */
+export function readCallInput(call: Uint8Array, name: string): unknown {
+  const rest = asBuffer(call).subarray(name.length);
+  if (rest.length === 0) return undefined;
+  try {
+    return isMarked(rest) ? unpackData(rest.subarray(MARK.length)) : JSON.parse(rest.toString());
+  } catch (cause) {
+    throw new Error("it is neither JSON nor a typed client's encoding", { cause });
+  }
+}
+
+/** One line for a call with a packed value. Null for any other bytes. */
+export function describeTypedCall(call: Uint8Array): string | null {
+  const name = readCallName(call);
+  if (!isMarked(call.subarray(name.length))) return null;
+  if (call.length > DESCRIBED_MAX_BYTES) return `${name} (${call.length} bytes)`;
+  try {
+    const layout = { breakLength: Infinity, compact: true, depth: 1, maxArrayLength: 6 };
+    return `${name} ${inspect(readCallInput(call, name), layout)}`;
+  } catch {
+    return null;
+  }
+}
+
+export function encodeTypedReply(
+  status: TypedStatus,
+  value: unknown,
+  options?: FlattenOptions,
+): Uint8Array {
+  return Buffer.concat([MARK, Uint8Array.of(STATUSES.indexOf(status)), packData(value, options)]);
+}
+
+/** Null if the reply is not from a typed application. */
+export function readReplyStatus(reply: Uint8Array): TypedStatus | null {
+  return isMarked(reply) ? (STATUSES[reply[MARK.length] ?? -1] ?? null) : null;
+}
+
+export function readReplyValue(reply: Uint8Array): unknown {
+  return unpackData(reply.subarray(MARK.length + 1));
+}
+
+function isMarked(bytes: Uint8Array): boolean {
+  return MARK.every((byte, at) => bytes[at] === byte);
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

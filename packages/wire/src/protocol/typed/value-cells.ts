@@ -1,0 +1,216 @@
+/**
+ * Converts a value to a flat list of cells that MessagePack carries exactly, and back.
+ *
+ * msgpackr alone turns -0 into 0, a class instance into a plain object and `__proto__` into `__proto_`,
+ * and it damages some strings. It also recurses, so a long linked list would overflow the stack.
+ *
+ * The first cell is the value. An object's cell holds its kind and size, and its contents follow in
+ * breadth-first order. Logs and snapshots contain these cells, so their meaning must never change.
+ */
+import { types } from "node:util";
+
+const KINDS = [
+  "Object",
+  "Dictionary",
+  "Array",
+  "Map",
+  "Set",
+  "Date",
+  "Uint8Array",
+  "Buffer",
+] as const;
+const TAGS = [...KINDS, "reference", "constant", "bigint", "utf16"] as const;
+const CONSTANTS = [undefined, -0, Number.NaN];
+
+type Tag = (typeof TAGS)[number];
+
+/** A `Dictionary` is an object without a prototype. */
+export type DataKind = (typeof KINDS)[number];
+
+export interface FlattenOptions {
+  /** Maps stand-ins, such as proxies, to the objects that they stand for. */
+  readonly originals?: ReadonlyMap<unknown, object>;
+  /** Refers to those objects instead of copying them. Such cells cannot be encoded. */
+  readonly keepsOriginals?: boolean;
+  /** Skips the search for getters and hidden properties, in a value that has passed it before. */
+  readonly isChecked?: boolean;
+}
+
+/** Null for anything but plain data. It goes by names, because a test runner's sandbox has its own classes. */
+export function dataKind(value: object): DataKind | null {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === Object.prototype) return "Object";
+  if (prototype === null) return "Dictionary";
+  const name = Object.hasOwn(prototype, "constructor") ? prototype.constructor.name : "";
+  if (name === "Object") return Object.getPrototypeOf(prototype) === null ? name : null;
+  return builtInKind(value, name);
+}
+
+function builtInKind(value: object, name: string): DataKind | null {
+  if (name === "Array" && Array.isArray(value)) return name;
+  if (name === "Map" && types.isMap(value)) return name;
+  if (name === "Set" && types.isSet(value)) return name;
+  if (name === "Date" && types.isDate(value)) return name;
+  return (name === "Uint8Array" || name === "Buffer") && types.isUint8Array(value) ? name : null;
+}
+
+export function notDataError(what: string, key?: unknown): TypeError {
+  const place = typeof key === "string" ? ` at ${JSON.stringify(key)}` : "";
+  return new TypeError(
+    `${what}${place} would not survive a snapshot or a message: use primitives, plain objects, arrays, Map, Set, Date and Uint8Array`,
+  );
+}
+
+/** Whether a value is data without an identity. */
+export function isScalar(value: unknown): boolean {
+  const type = typeof value;
+  return value === null || (type !== "object" && type !== "function" && type !== "symbol");
+}
+
+/** Unlike an assignment, treats `__proto__` as any other key. */
+export function setOwn(object: object, key: string, value: unknown): void {
+  if (key === "__proto__") {
+    Object.defineProperty(object, key, {
+      value,
+      writable: true,
+      enumerable: true,
+      configurable: true,
+    });
+  } else (object as Record<string, unknown>)[key] = value;
+}
+
+/** @throws TypeError unless a Map or Set may have this key. */
+export function checkDataKey<Key>(key: Key): Key {
+  if (isScalar(key)) return key;
+  throw new TypeError("the keys of a Map and the members of a Set must be primitives, such as ids");
+}
+
+/** @throws TypeError if the value is not plain data. */
+export function flatten(root: unknown, options: FlattenOptions = {}): unknown[] {
+  const ids = new Map<object, number>();
+  const toCell = (given: unknown, key?: unknown): unknown => {
+    if (isScalar(given)) return scalarCell(given);
+    if (typeof given !== "object") throw notDataError(`a ${typeof given}`, key);
+    const original = options.originals?.get(given);
+    if (original !== undefined && options.keepsOriginals === true) return () => original;
+    const value = original ?? (given as object);
+    const id = ids.get(value);
+    if (id !== undefined) return tagged("reference", id);
+    const kind = dataKind(value);
+    if (kind === null) throw notDataError(`an instance of ${value.constructor?.name}`, key);
+    if (options.isChecked !== true) checkProperties(value, kind, key);
+    ids.set(value, ids.size);
+    return tagged(kind, payload(value, kind));
+  };
+  const cells = [toCell(root)];
+  for (const value of ids.keys()) {
+    const kind = dataKind(value);
+    if (kind === "Array") for (const item of value as unknown[]) cells.push(toCell(item));
+    else if (kind === "Set") {
+      for (const key of value as Set<unknown>) cells.push(scalarCell(checkDataKey(key)));
+    } else if (kind === "Map" || kind === "Object" || kind === "Dictionary") {
+      const entries = kind === "Map" ? (value as Map<unknown, unknown>) : Object.entries(value);
+      for (const [key, item] of entries) {
+        cells.push(scalarCell(checkDataKey(key)), toCell(item, key));
+      }
+    }
+  }
+  return cells;
+}
+
+function tagged(tag: Tag, content: unknown): unknown {
+  return [TAGS.indexOf(tag), content];
+}
+
+function scalarCell(value: unknown): unknown {
+  if (typeof value === "bigint") return tagged("bigint", value.toString(16));
+  if (typeof value === "string") {
+    // UTF-8 has no lone surrogates, and its decoder drops a leading byte order mark.
+    const isSafe = value.isWellFormed() && !value.startsWith("\uFEFF");
+    return isSafe ? value : tagged("utf16", Buffer.from(value, "utf16le"));
+  }
+  // NaN is among them because its bits depend on the processor.
+  const constant = CONSTANTS.findIndex((one) => Object.is(one, value));
+  return constant === -1 ? value : tagged("constant", constant);
+}
+
+function payload(value: object, kind: DataKind): unknown {
+  if (kind === "Uint8Array" || kind === "Buffer") return value;
+  if (kind === "Date") return String((value as Date).getTime());
+  if (kind === "Map" || kind === "Set") return (value as Set<unknown>).size;
+  return (kind === "Array" ? (value as unknown[]) : Object.keys(value)).length;
+}
+
+function checkProperties(value: object, kind: DataKind, place: unknown): void {
+  if (kind === "Uint8Array" || kind === "Buffer") return;
+  const keys = Reflect.ownKeys(value);
+  if (kind === "Object" || kind === "Dictionary") {
+    for (const key of keys) {
+      const property = Object.getOwnPropertyDescriptor(value, key);
+      if (typeof key === "symbol" || property?.enumerable !== true || !("value" in property)) {
+        throw notDataError("a getter, a symbol key or a hidden property", key);
+      }
+    }
+  } else if (keys.length !== (Array.isArray(value) ? value.length + 1 : 0)) {
+    throw notDataError(`a gap or an extra property in the ${kind}`, place);
+  }
+}
+
+/** The value shares no memory with the cells. @throws Error if they are malformed. */
+export function unflatten(cells: readonly unknown[]): unknown {
+  const objects: object[] = [];
+  const sizes: number[] = [];
+  let at = 0;
+  const next = (): unknown => {
+    const cell = at < cells.length ? cells[at++] : malformed();
+    if (isScalar(cell)) return cell;
+    if (typeof cell === "function") return (cell as () => object)();
+    const [code, content] = Array.isArray(cell) ? (cell as unknown[]) : malformed();
+    const tag = TAGS[Number(code)];
+    if (tag === "reference") return objects[Number(content)] ?? malformed();
+    if (tag === "constant") return CONSTANTS[Number(content)];
+    const isContainer = typeof content === "number";
+    const value = isContainer ? createContainer(tag) : createLeaf(tag, content);
+    if (typeof value === "object") {
+      objects.push(value);
+      sizes.push(isContainer ? content : 0);
+    }
+    return value;
+  };
+  const root = next();
+  for (const [id, object] of objects.entries()) {
+    for (let left = sizes[id] ?? 0; left > 0; left -= 1) {
+      if (Array.isArray(object)) object.push(next());
+      else if (object instanceof Set) object.add(checkDataKey(next()));
+      else if (object instanceof Map) object.set(checkDataKey(next()), next());
+      else setOwn(object, String(checkDataKey(next())), next());
+    }
+  }
+  return at === cells.length ? root : malformed();
+}
+
+function createContainer(tag: Tag | undefined): object {
+  if (tag === "Object") return {};
+  if (tag === "Dictionary") return Object.create(null) as object;
+  if (tag === "Array") return [];
+  if (tag === "Map") return new Map();
+  return tag === "Set" ? new Set() : malformed();
+}
+
+function createLeaf(tag: Tag | undefined, content: unknown): object | string | bigint {
+  if (typeof content === "string") {
+    if (tag === "Date") return new Date(Number(content));
+    if (tag === "bigint") {
+      return content.startsWith("-") ? -BigInt(`0x${content.slice(1)}`) : BigInt(`0x${content}`);
+    }
+  } else if (types.isUint8Array(content)) {
+    if (tag === "Uint8Array") return new Uint8Array(content);
+    if (tag === "Buffer") return Buffer.from(new Uint8Array(content).buffer);
+    if (tag === "utf16") return Buffer.from(content).toString("utf16le");
+  }
+  return malformed();
+}
+
+function malformed(): never {
+  throw new Error("the encoded value is malformed");
+}
