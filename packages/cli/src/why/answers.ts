@@ -4,7 +4,7 @@ import { decodeEventName, isSlow, pacedMs } from "@quorate/wire";
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
 import { linksOf } from "../cluster/events/event-causes.ts";
-import { leaderStatus, reportedTermAt } from "../cluster/health/node-health.ts";
+import { isCutOffLeader, leaderStatus, reportedTermAt } from "../cluster/health/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/health/safe-losses.ts";
 import { type Cause, obstacles, statusesIn } from "../cluster/health/findings.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";
@@ -90,6 +90,10 @@ function leaderIn({ report, events }: Evidence): NodeStatus | null {
   return last?.kind === "steppedDown" ? null : leaderStatus(report);
 }
 
+function cutOffText({ nodeId, currentTerm }: NodeStatus): string {
+  return `${nodeId} still leads term ${currentTerm}, but hears from no majority, so it cannot commit`;
+}
+
 export function whyNoLeader(evidence: Evidence): Answer {
   const { report } = evidence;
   const causes = obstacles(report);
@@ -102,6 +106,9 @@ export function whyNoLeader(evidence: Evidence): Answer {
       causes: causes.length > 0 ? causes : [ELECTING],
       facts,
     };
+  }
+  if (isCutOffLeader(leader)) {
+    return { isSo: true, verdict: `${cutOffText(leader)}.`, causes, facts };
   }
   const { nodeId: id, currentTerm: term } = leader;
   const divergent = statusesIn(report)
@@ -195,7 +202,9 @@ export function whyReadOnly(evidence: Evidence): Answer {
   const { nodeId, storeBytes = 0, storeMaxBytes = 0 } = leader;
   const causes = obstacles(report);
   const facts = [
-    `${nodeId} is the leader, and its store uses ${storeBytes} of at most ${storeMaxBytes} bytes`,
+    isCutOffLeader(leader)
+      ? cutOffText(leader)
+      : `${nodeId} is the leader, and its store uses ${storeBytes} of at most ${storeMaxBytes} bytes`,
   ];
   if (storeMaxBytes > 0 && storeBytes >= storeMaxBytes) {
     const full = {

@@ -132,6 +132,23 @@ test("live view: an entry goes from the client to a majority, and is applied", a
   ]);
 });
 
+test("live view: at 80x24, five nodes are a ring, which gives way to the logs once for a write", async () => {
+  const watched = new Watched(1);
+  let pictures = "";
+  for (let frame = 0; frame < 28; frame++) {
+    await watched.pass(500);
+    const lines = frameLines(
+      watched.dash.press(),
+      { columns: 80, rows: 24 },
+      { colours: "none", ascii: false },
+    );
+    pictures += /╭ n3|Logs/u.exec(lines.join())?.[0];
+    if (frame === 0) watched.timeOut("n1");
+    if (frame === 7) watched.put("n1", "1");
+  }
+  assert.match(pictures, /^(?:╭ n3){8}(?:Logs){12,}(?:╭ n3)+$/u);
+});
+
 test("live view: the tour's three things to try end as it promises", async () => {
   const watched = await Watched.led();
   watched.kill("n2");

@@ -189,6 +189,17 @@ test("lanes: a request moves towards its receiver, and two like requests name bo
   assert.ok(late.indexOf("◄") < early.indexOf("◄"));
 });
 
+test("scene page: at 60 columns, words give way before indexes and digits", () => {
+  const scene = { ...PAGES["figure-7"], messages: [request("n1", "n2", "entries 10-11")] };
+  const screen = draw(scene, { columns: 60, rows: 13 }).join("\n");
+  assert.match(screen, /4 +5 +6 +7 +8 +9 +10 +11 +12/u);
+  assert.match(screen, /◄.*10-11/u);
+});
+
+test("scene page: three nodes have both the ring and the logs in a story at 80x24", () => {
+  assert.match(draw(PAGES["far-behind"], { columns: 80, rows: 18 }).join(), /╭ n3.*Logs/u);
+});
+
 test("scene header: a leader that is cut off is still named, and a dead one is not", () => {
   const sides = [
     { nodes: ["n1"], hasQuorum: false },

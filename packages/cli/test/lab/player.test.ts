@@ -45,6 +45,35 @@ test("film: a scene without the commit rule shows the commit that a correct core
   );
 });
 
+test("film: without the commit rule, the sentences, counts and labels say what the leader does", () => {
+  const moments = figure8.steps.map(({ momentAt }) => momentAt(1));
+  const sentences = moments.map(({ sentence }) => sentence).join();
+  assert.doesNotMatch(sentences, /may not commit|must first/u);
+  assert.match(sentences, /lacks the rule.*n1 commits entry 2 of term 2 by counting/u);
+  assert.match(sentences, /n2 and n3 have entry 2 from another term; n4 lacks entry 2/u);
+  const counted = moments.flatMap(({ scene }) => scene.nodes[0]?.workings?.tally?.index ?? []);
+  assert.deepEqual(new Set(counted), new Set([2]));
+  const labels = moments.flatMap(({ scene }) => scene.messages.map(({ label }) => label));
+  assert.match(labels.join(), /matches up to 2.*commit up to 3/u);
+});
+
+test("player: a committed entry that was overwritten is marked as a conflict", () => {
+  const player = new StoryPlayer(figure8, PLAYING);
+  playOn(player);
+  assert.match(screenOf(player), /n1 .*│ 2!/u);
+});
+
+test("player: a story's failure stays on the screen until Enter, even if no node has started", async () => {
+  const film = new FilmEditor("figure-7", "A question");
+  const player = new StoryPlayer(film, PLAYING);
+  film.fail("n1 did not start");
+  playOn(player);
+  assert.match(screenOf(player), /figure-7 has failed.*n1 did not start/su);
+  assert.equal(await Promise.race([player.ended, Promise.resolve("waiting")]), "waiting");
+  player.press("", { return: true });
+  assert.equal(await player.ended, "finished");
+});
+
 test("film: a scene without joint consensus ends with two leaders of one term", async () => {
   const { steps } = await simulated("naive-change");
   const leaders = steps

@@ -70,6 +70,14 @@ test("why: a leader that has stepped down since it told its status is none", () 
   assert.match(whyNoLeader(evidence).verdict, /^There is a leader: n2/u);
 });
 
+test("why and status: a leader that hears from no majority is said to be unable to commit", () => {
+  const evidence = evidenceOf({ n2: { leaderId: null } });
+  const { health, note } = evidence.report.leader ?? {};
+  assert.deepEqual([health, note], ["minority", "cannot commit"]);
+  assert.match(whyNoLeader(evidence).verdict, /cannot commit/u);
+  assert.match(whyReadOnly(evidence).facts.join(), /cannot commit/u);
+});
+
 test("why read-only names a full store, and why slow the slowest disk first", () => {
   assert.equal(
     whyReadOnly(evidenceOf({ n2: { storeBytes: 9, storeMaxBytes: 9 } })).causes[0]?.code,

@@ -55,7 +55,7 @@ export interface NodeObservation {
  *
  * - `starting`: its process is running, but still loading its data.
  * - `waiting`: it has no data, and waits for `quorate init` or to be admitted.
- * - `minority`: cut links leave it on a side without a majority.
+ * - `minority`: cut links leave it on a side without a majority, or it leads but hears from none.
  * - `stale leader`: it acts as leader, but a leader of a higher term exists.
  * - `retired`: it knows that it was removed from the cluster.
  * - `refused`: its peers reject it, because its data is not what it was.
@@ -150,11 +150,21 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
     if (typeof status.storageLoss === "string") return "lost files";
     if (refusalOf(node, leader) !== null) return "refused";
     if (status.storageState !== "ok") return `disk ${status.storageState}`;
-    if (status.role === "leader") return leader?.nodeId === status.nodeId ? "ok" : "stale leader";
+    if (status.role === "leader") return healthOfLeader(status, leader);
     return status.leaderId === null ? "no leader" : "ok";
   }
   if (node.replaced !== undefined) return "replaced";
   return node.waiting === undefined ? healthWithoutReply(node) : "waiting";
+}
+
+/** A slow cluster's leader does not step down when it hears from no majority, but names no leader. */
+export function isCutOffLeader(status: NodeStatus): boolean {
+  return status.role === "leader" && status.leaderId === null && !isReduced(status);
+}
+
+function healthOfLeader(status: NodeStatus, newest: NodeStatus | null): NodeHealth {
+  if (newest?.nodeId !== status.nodeId) return "stale leader";
+  return isCutOffLeader(status) ? "minority" : "ok";
 }
 
 /** The health of a node that did not reply, from its process state and its files. */

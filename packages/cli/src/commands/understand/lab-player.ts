@@ -20,8 +20,8 @@ import { runForKey } from "./dash.ts";
 const OWN_CLUSTER = "quorate up --slow";
 const EXIT_NOTICE_MS = 200;
 
-/** A number is an exit code. */
-type Ending = "finished" | "left" | number;
+/** A number is an exit code. An error is the story's failure, with which its film ends. */
+type Ending = "finished" | "left" | number | CommandError;
 
 export function canDraw(context: CommandContext): boolean {
   return whyPlain(dashDefaults(context)) === null;
@@ -38,6 +38,7 @@ export async function playStory(
   isStepped: boolean,
 ): Promise<number> {
   const ending = await play(context, story, isStepped);
+  if (ending instanceof CommandError) throw ending;
   if (typeof ending === "number" && ending !== 0) return ending;
   const { printer } = context;
   if (story === slowTour) {
@@ -88,22 +89,25 @@ async function playOnce(
   const film = new FilmEditor(story.name, story.question);
   const stage = new FilmedStage(daemons, film, left.signal);
   const player = new StoryPlayer(film, { isStepped, endsByItself: story === slowTour });
-  const failed = Promise.withResolvers<{ error: unknown }>();
   const recorded = stage.perform(story).then(
-    () => (film.isComplete = true),
-    (error: unknown) => failed.resolve({ error }),
+    () => {
+      film.isComplete = true;
+      return null;
+    },
+    (error: unknown) => {
+      if (left.signal.aborted) return null;
+      const failure = storyFailure(story, error);
+      film.fail(failure.why.join("; "));
+      return failure;
+    },
   );
-  const ended = Promise.race([
-    player.ended,
-    failed.promise,
-    daemons.killedFromOutside.then(() => "left" as const),
-  ]);
+  const ended = Promise.race([player.ended, daemons.killedFromOutside.then(() => "left" as const)]);
   const frameMs = 1000 / options.fps;
   const clock = setInterval(() => player.animate(frameMs), frameMs);
   const ending = await runScreen(player, ended, options).finally(() => clearInterval(clock));
   left.abort();
   await stage.close();
-  await recorded;
+  const failure = await recorded;
   if (typeof ending === "number") return ending;
   // A request to a killed node may fail the story just before the exit is reported.
   const killed = await Promise.race([daemons.killedFromOutside, sleep(EXIT_NOTICE_MS, null)]);
@@ -116,7 +120,7 @@ async function playOnce(
       ],
     });
   }
-  if (typeof ending === "object") throw storyFailure(story, ending.error);
+  if (failure !== null) return failure;
   if (story !== slowTour || ending === "left") return ending;
   return await handOver(context, story, daemons, {
     title: options.hint("The cluster is yours. Three things to try, then the course: quorate lab"),

@@ -3,7 +3,7 @@ import { Canvas, cellAt, cellsOf, type Point, type Rect } from "./canvas.ts";
 import { type Layout, layOut } from "./layout.ts";
 import { drawLinks, labelLinks } from "./links.ts";
 import { drawClient, drawNode } from "./node-box.ts";
-import { shorten } from "./spans.ts";
+import { shorten, shortenLabel } from "./spans.ts";
 import type { Scene, SceneMessage, SceneSide } from "./scene.ts";
 import { arrowOf, cellAlong, drawPath, mark, type Path, pathBetween } from "./path.ts";
 
@@ -122,7 +122,7 @@ function labelArrow(
   const attempts = [
     { text: sign + message.label, reach: LABEL_REACH },
     ...[canvas.width - 2, 24, 14, 8].map((width) => ({
-      text: shorten(short, width),
+      text: shortenLabel(short, width),
       reach: Infinity,
     })),
   ];

@@ -3,7 +3,7 @@ import type { NodeId } from "@quorate/wire";
 import { type Canvas, cellsOf, type Point } from "./canvas.ts";
 import { LOST_AT, messageTone } from "./draw.ts";
 import type { SceneMessage } from "./scene.ts";
-import { shorten } from "./spans.ts";
+import { shorten, shortenLabel } from "./spans.ts";
 
 /** A line from a node, on the left, to the peers that are named on the right. */
 interface Lane {
@@ -60,7 +60,7 @@ export function drawLane(canvas: Canvas, { x, y }: Point, width: number, lane: L
   const isLost = message.verdict === "lost";
   const prefix = isLost ? "lost: " : "";
   const fits = cellsOf(prefix + message.label).length + 1 + TRAVEL_MIN <= track;
-  const label = shorten(
+  const label = shortenLabel(
     prefix + (fits ? message.label : (message.shortLabel ?? message.label)),
     track - 1,
   );

@@ -14,6 +14,15 @@ export function shorten(text: string, width: number): string {
   return cells.length <= width ? text : truncate(printable(cells.join("")), width);
 }
 
+/** A number that is cut reads as another number, so a label loses its words first. */
+export function shortenLabel(label: string, width: number): string {
+  const [, words, number = ""] = /^(.*?)(\d[\d-]*)$/u.exec(label) ?? [];
+  if (words === undefined || cellsOf(label).length <= width) return shorten(label, width);
+  if (!words.endsWith(" ") || number.length > width) return shorten(`${words}…`, width);
+  const room = width - number.length - 1;
+  return room > 3 ? `${shorten(words, room)} ${number}` : number;
+}
+
 export function writeSpans(
   canvas: Canvas,
   start: Point,

@@ -2,7 +2,7 @@
 import type { Majority, Scene, Tally } from "./scene.ts";
 import type { Span } from "./spans.ts";
 
-const SINGULAR = { votes: "vote", copies: "copy", confirmations: "confirmation" } as const;
+export const SINGULAR = { votes: "vote", copies: "copy", confirmations: "confirmation" } as const;
 
 function ballots({ count, needed }: Majority): Span[] {
   return [
@@ -21,7 +21,18 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
     of === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
   if (inNew === undefined) {
     const counted = ` ${count} ${count === 1 ? SINGULAR[of] : of}`;
-    const texts = [counted + subject + verdict(tally), counted + verdict(tally), counted, ""];
+    // More copies may be drawn than the leader has heard of.
+    const texts =
+      index === undefined
+        ? [counted + subject + verdict(tally), counted + verdict(tally), counted, ""]
+        : [
+            ` knows of${counted}${subject}${verdict(tally)}`,
+            ` entry ${index}: ${count} known`,
+            ` #${index}: ${count} known`,
+            ` entry ${index}`,
+            ` #${index}`,
+            "",
+          ];
     return texts.map((text) => ballots(tally).concat([[text, "bold"]]));
   }
   const both = (oldName: string, newName: string, hasVerdict: boolean): Span[] => [
@@ -31,14 +42,14 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
     ...ballots(inNew),
     [hasVerdict ? ` ${inNew.count}${verdict(inNew)}` : "", "bold"],
   ];
-  const start = `${of}${subject} in C_old`;
+  const start = `${of === "copies" ? "known " : ""}${of}${subject} in C_old`;
   return [
     ...(joint === null
       ? []
       : [both(`${start} (${joint.old.join(" ")})`, `in C_new (${joint.new.join(" ")})`, true)]),
     both(start, "in C_new", true),
     both(start, "in C_new", false),
-    both("C_old", "C_new", false),
+    index === undefined ? both("C_old", "C_new", false) : both(`#${index}: old`, "new", false),
     both("old", "new", false),
   ];
 }

@@ -1,4 +1,5 @@
 import type { AppendEntriesReply, InstallSnapshot } from "@quorate/wire";
+import type { LoggedEntry } from "../../playback/node-detail.ts";
 import type { Append, Exchanged, TraceEvent } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
 import { between, named } from "./entries.ts";
@@ -55,7 +56,8 @@ function appendLabels(message: Append, event: TraceEvent, situation: Situation):
   if (lastIndex === prevLogIndex) return heartbeatLabels(message, event, situation);
   if (lastIndex > prevLogIndex + 1) {
     const range = `${prevLogIndex + 1}-${lastIndex}`;
-    return notable(`AppendEntries ${range}`, `entries ${range}`);
+    const isRoutine = isBookkeeping(between(event, prevLogIndex, lastIndex), term, situation);
+    return { label: `AppendEntries ${range}`, shortLabel: `entries ${range}`, isRoutine };
   }
   // A receiver that has rejected the message may have another entry at its index.
   const carried = between(event, prevLogIndex, lastIndex).filter((one) => one.term === lastTerm);
@@ -81,7 +83,13 @@ function heartbeatLabels(message: Append, event: TraceEvent, situation: Situatio
       between(event, previous.leaderCommit, message.leaderCommit),
       situation,
     ).at(-1);
-    if (committed !== undefined) return notable(`commit ${committed.name}`, "commit");
+    if (committed !== undefined) {
+      const isLast = committed.isWrite && committed.index === message.leaderCommit;
+      return notable(
+        `commit ${isLast ? committed.name : `up to ${message.leaderCommit}`}`,
+        "commit",
+      );
+    }
   }
   return { label: "heartbeat", isRoutine: true };
 }
@@ -93,13 +101,33 @@ function successLabels(
 ): Labels {
   const { prevLogIndex, matchIndex, round } = reply;
   const stored = between(event, prevLogIndex, matchIndex);
-  if (stored.length > 1 || stored[0]?.kind === "noop" || named(stored, situation).length > 0) {
+  if (stored.length > 0 && !isBookkeeping(stored, reply.term, situation)) {
     return notable(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
   }
   const { previous } = event;
   const isEcho =
     previous?.type === reply.type && round > previous.round && isReadRound(reply, situation);
-  return isEcho ? notable("confirmed") : { label: "ok", isRoutine: true };
+  if (isEcho) return notable("confirmed");
+  const peer = situation.events.findLast(
+    ({ nodeId, atMs }) => nodeId === event.fact.peer && atMs <= event.atMs,
+  );
+  // "ok" would suggest that the two logs are equal.
+  return matchIndex < Math.max(event.after.lastIndex, peer?.after.lastIndex ?? 0)
+    ? { label: `matches up to ${matchIndex}`, shortLabel: `matches ${matchIndex}`, isRoutine: true }
+    : { label: "ok", isRoutine: true };
+}
+
+/** Whether these are entries that the leader of `term` has added for itself, after its no-op. */
+function isBookkeeping(
+  entries: readonly LoggedEntry[],
+  term: number,
+  situation: Situation,
+): boolean {
+  return (
+    entries.length > 0 &&
+    entries.every((one) => one.term === term && one.kind !== "noop") &&
+    named(entries, situation).length === 0
+  );
 }
 
 function isReadRound({ term, round }: AppendEntriesReply, situation: Situation): boolean {

@@ -16,6 +16,8 @@ export interface Outside {
   /** Links without a fault may be left out. */
   readonly links: readonly SceneLink[];
   readonly selectedId: NodeId | null;
+  /** In a story: leaders commit an older term's entry by counting copies, against Raft §5.4.2. */
+  readonly lacksCommitRule?: boolean;
 }
 
 export interface OutsideNode {

@@ -18,7 +18,12 @@ export function tallyOf(state: LiveEvent, situation: Situation): Tally | null {
   const pending = between(state, after.commitIndex);
   const awaited = named(pending, situation).at(-1);
   const win = own.find((event) => isTurn(event, "won"));
-  if (awaited?.term === after.term) return copies(state, awaited.index);
+  if (
+    awaited !== undefined &&
+    (awaited.term === after.term || situation.lacksCommitRule === true)
+  ) {
+    return copies(state, awaited.index);
+  }
   // The copies of an older term's entry decide nothing (Raft §5.4.2).
   const first = pending.find(({ term }) => term === after.term);
   const hasJustWon = win !== undefined && situation.nowMs - win.atMs < situation.flightMs;

@@ -105,11 +105,23 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
       }),
     );
   const named = where((_, entry) => isNamed(entry));
+  const bare = where((_, { kind }) => kind === "bare");
+  const noops = where((_, { kind }) => kind === "noop");
   const conflicts = where(isConflict);
   const marked = held.filter((index) =>
     logs.some((log) => log.nextIndex === index + 1 || log.commitIndex === index),
   );
-  const order = [ends, conflicts.slice(-1), named.slice(0, 2), marked, conflicts, named, held];
+  const order = [
+    ends,
+    conflicts.slice(-1),
+    named.slice(0, 2),
+    marked,
+    conflicts,
+    named,
+    bare,
+    noops.slice(0, 1),
+    held,
+  ];
   return [...new Set(order.flat())].filter((index) => index > 0);
 }
 

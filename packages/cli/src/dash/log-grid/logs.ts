@@ -24,12 +24,16 @@ export interface GridLog {
 interface LeaderLog {
   readonly term: Term;
   readonly lastIndex: number;
+  /** Absent if the terms of its committed entries are partly inferred. */
+  readonly commitIndex?: number;
   readonly termAt: (index: number) => Term | null;
 }
 
 /** Whether the leader has another entry, or none, in the place of this older one (Raft §5.3). */
 export function isConflict({ leader, commitIndex }: GridLog, { index, term }: SceneEntry): boolean {
-  if (leader === null || index <= commitIndex || term >= leader.term) return false;
+  if (leader === null || term >= leader.term) return false;
+  // The leader may be outdated, so only its own commit contradicts a committed entry.
+  if (index <= commitIndex && index > (leader.commitIndex ?? 0)) return false;
   return index > leader.lastIndex || (leader.termAt(index) ?? term) !== term;
 }
 
@@ -42,6 +46,7 @@ export function sceneLogs(scene: Scene): GridLog[] {
       : {
           term: newest.term ?? 0,
           lastIndex: newest.lastIndex ?? Infinity,
+          commitIndex: newest.commitIndex ?? 0,
           termAt: (index: number) => entryIn(newest, index)?.term ?? null,
         };
   return scene.nodes.map((node) => {

@@ -20,5 +20,7 @@ export function livePage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   const { columns } = size;
   const top = caption === null ? [] : captionLines(caption, columns, paint);
   if (moment === null) return [...top, "", paint.tone("dim", " The nodes are starting…")];
-  return [...top, ...sceneLines(moment, { columns, rows: size.rows - top.length }, paint)];
+  // A caption hands over a story's cluster, and refers to its logs.
+  const shown = caption === null ? moment : { ...moment, needsLogs: true };
+  return [...top, ...sceneLines(shown, { columns, rows: size.rows - top.length }, paint)];
 }

@@ -4,7 +4,7 @@ import { printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { wrapWords } from "../text/sentences.ts";
 import { blanks, note } from "../widgets/layout.ts";
-import { sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
+import { ringFooter, sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
 import type { ScreenSize } from "./model.ts";
 
 interface NarratedScene {
@@ -12,6 +12,8 @@ interface NarratedScene {
   readonly sentence: string;
   /** Why a part of the scene is missing. */
   readonly problem?: string | null;
+  /** If false, the logs give way to the ring where both do not fit. */
+  readonly needsLogs?: boolean;
 }
 
 /** A sentence gets the rows for this many characters whatever its length, so that nothing moves. */
@@ -19,7 +21,7 @@ const SENTENCE_LENGTH = 230;
 
 /** Nodes, messages and logs above one sentence, in exactly `size.rows` lines. */
 export function sceneLines(
-  { scene, sentence, problem = null }: NarratedScene,
+  { scene, sentence, problem = null, needsLogs = true }: NarratedScene,
   size: ScreenSize,
   paint: Paint,
 ): string[] {
@@ -33,13 +35,19 @@ export function sceneLines(
   const available = Math.max(2, size.rows - sceneLogsHeight(scene, 1) + 1);
   const reserved = Math.min(available - 1, Math.ceil(SENTENCE_LENGTH / columns));
   const extra = Math.max(0, Math.min(available, text.length) - reserved);
-  const lines = [...picture(scene, { ...size, rows: size.rows - reserved }, extra, paint), ...text];
+  const lines = [
+    ...picture({ scene, needsLogs }, { ...size, rows: size.rows - reserved }, extra, paint),
+    ...text,
+  ];
   return [...lines, ...blanks(size.rows - lines.length)].slice(0, size.rows);
 }
 
-/** The ring above the logs, or else lanes beside them. It gives up `lent` rows to a long sentence. */
+/**
+ * The ring above the logs, or else the ring alone, or else lanes beside the logs. It gives up `lent`
+ * rows to a long sentence.
+ */
 function picture(
-  scene: Scene,
+  { scene, needsLogs }: { readonly scene: Scene; readonly needsLogs: boolean },
   { columns, rows }: ScreenSize,
   lent: number,
   paint: Paint,
@@ -48,7 +56,7 @@ function picture(
   // A crowded ring is not worth the boxes of the grid.
   for (const pitch of length > 5 ? ([2] as const) : ([2, 1] as const)) {
     const logRows = sceneLogsHeight(scene, pitch);
-    if (rows - logRows < ringMinRows(length)) continue;
+    if (rows - logRows < ringMinRows(scene, pitch === 1)) continue;
     const ring = diagramLines(scene, { columns, rows: Math.max(0, rows - logRows - lent) }, paint);
     if (ring === null) continue;
     return [
@@ -57,11 +65,16 @@ function picture(
     ];
   }
   const height = Math.max(0, rows - lent);
+  if (!needsLogs && rows >= ringMinRows(scene, false)) {
+    const ring = diagramLines(scene, { columns, rows: Math.max(0, height - 1) }, paint);
+    if (ring !== null) return [...ring, ...ringFooter(scene, columns, paint)];
+  }
   const pitch = ([3, 2] as const).find((one) => sceneLogsHeight(scene, one) <= height) ?? 1;
   return sceneLogsPanel(scene, { columns, rows: height, pitch, hasLanes: true }, paint);
 }
 
 /** In fewer rows, messages cannot be seen to travel between the boxes. */
-function ringMinRows(nodeCount: number): number {
-  return nodeCount <= 3 ? 10 : nodeCount <= 5 ? 13 : 20;
+function ringMinRows({ nodes, sides }: Scene, isTight: boolean): number {
+  if (nodes.length > 3) return nodes.length <= 5 ? 13 : 20;
+  return isTight && sides.length === 0 ? 8 : 10;
 }

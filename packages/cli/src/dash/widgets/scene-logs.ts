@@ -7,7 +7,7 @@ import { type Span, widthOfSpans, writeSpans } from "../diagram/spans.ts";
 import { countingVariants } from "../diagram/tally.ts";
 import { gridWidth, tellingColumns } from "../log-grid/columns.ts";
 import { drawGrid, gridHeight, lineOfLog, type Pitch } from "../log-grid/grid.ts";
-import { legendLines } from "../log-grid/legend.ts";
+import { legendFooter, legendLines } from "../log-grid/legend.ts";
 import { sceneLogs } from "../log-grid/logs.ts";
 import { printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
@@ -23,7 +23,10 @@ interface LogsLayout {
 
 const NAME_MAX_WIDTH = 10;
 const ROLE_WIDTH = 11;
-const TIMER_WIDTH = 12;
+const TIMER_WIDTH = 20;
+/** In a narrower panel, long logs take the room of the roles' words. */
+const WORDY_COLUMNS = 72;
+const SHORT_LOG = 6;
 const LANE = { share: 0.25, maxWidth: 46 } as const;
 
 /** The lanes make way for growing logs in steps of this width, so that they rarely move. */
@@ -38,16 +41,27 @@ export function sceneLogsHeight({ nodes }: Scene, pitch: Pitch): number {
 export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): readonly string[] {
   const { pitch, hasLanes } = layout;
   const canvas = new Canvas(layout.columns - 2, Math.max(0, layout.rows - FRAME_ROWS));
-  const left = drawNames(canvas, scene, layout);
-  const width = canvas.width - left - 1 - (hasLanes ? Math.floor(canvas.width * LANE.share) : 0);
+  const isTerse =
+    hasLanes &&
+    layout.columns < WORDY_COLUMNS &&
+    scene.nodes.some(({ lastIndex }) => (lastIndex ?? 0) > SHORT_LOG);
+  const left = drawNames(canvas, scene, layout, isTerse);
+  const width =
+    canvas.width -
+    left -
+    (isTerse ? 0 : 1) -
+    (hasLanes ? Math.floor(canvas.width * LANE.share) : 0);
   const logs = sceneLogs(scene);
   const columns = tellingColumns(logs, width);
   const signs = drawGrid(canvas, left, { logs, columns, pitch });
   if (hasLanes) {
     const taken = Math.ceil(gridWidth(columns) / GROWTH_STEP) * GROWTH_STEP;
-    drawLanes(canvas, scene, left + Math.min(width, Math.max(taken, 2 * GROWTH_STEP)), pitch);
+    drawLanes(canvas, scene, left + Math.min(width, Math.max(taken, 2 * GROWTH_STEP)), {
+      pitch,
+      hasTimers: pitch === 1 || isTerse,
+    });
   }
-  if (scene.nodes.some(({ workings }) => (workings?.timer ?? null) !== null)) signs.add("timer");
+  if (hasTimer(scene)) signs.add("timer");
   const spare = Math.max(0, layout.rows - sceneLogsHeight(scene, pitch));
   const counts = fitting(countingVariants(scene), canvas.width - 3);
   const y = gridHeight(logs.length, pitch) + (spare > 2 ? 1 : 0);
@@ -71,20 +85,40 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
   ]);
 }
 
+/** One line that stands in for the panel: what is being counted, or else what the bars are. */
+export function ringFooter(scene: Scene, columns: number, paint: Paint): readonly string[] {
+  const counts = fitting(countingVariants(scene), columns - 2);
+  if (counts.length === 0 && hasTimer(scene)) {
+    return [legendFooter(new Set(["timer"]), columns, paint)];
+  }
+  const canvas = new Canvas(columns, 1);
+  writeSpans(canvas, { x: 1, y: 0 }, counts, columns - 2);
+  return canvas.lines(paint);
+}
+
+function hasTimer({ nodes }: Scene): boolean {
+  return nodes.some(({ workings }) => (workings?.timer ?? null) !== null);
+}
+
 function fitting(variants: readonly Span[][], width: number): Span[] {
   return variants.find((spans) => widthOfSpans(spans) <= width) ?? variants.at(-1) ?? [];
 }
 
 /** Draws what is left of the grid, and returns the column at which the grid starts. */
-function drawNames(canvas: Canvas, { nodes }: Scene, { pitch, hasLanes }: LogsLayout): number {
+function drawNames(
+  canvas: Canvas,
+  { nodes }: Scene,
+  { pitch, hasLanes }: LogsLayout,
+  isTerse: boolean,
+): number {
   const nameWidth = Math.min(
     NAME_MAX_WIDTH,
     Math.max(2, ...nodes.map(({ id }) => cellsOf(id).length)),
   );
   const prefix = canvas.width >= 100 ? "term " : "T";
   const terms = nodes.map(({ term }) => (term === null ? "" : prefix + term));
-  const roleX = nameWidth + 4;
-  const termX = roleX + ROLE_WIDTH + 1;
+  const roleX = nameWidth + (isTerse ? 3 : 4);
+  const termX = roleX + (isTerse ? 1 : ROLE_WIDTH + 1);
   const left = hasLanes ? termX + Math.max(0, ...terms.map(({ length }) => length)) + 1 : roleX + 1;
   canvas.write({ x: left - 6, y: 0 }, "index", "dim");
   for (const [row, node] of nodes.entries()) {
@@ -94,16 +128,25 @@ function drawNames(canvas: Canvas, { nodes }: Scene, { pitch, hasLanes }: LogsLa
     if (node.lastIndex === 0) canvas.write({ x: left + 3, y }, "empty", "dim");
     if (!hasLanes) continue;
     if (node.isFocus) canvas.write({ x: 0, y }, "▸", "accent");
-    writeSpans(canvas, { x: roleX, y }, roleOf(node, ROLE_WIDTH, false), ROLE_WIDTH);
+    const role = roleOf(node, ROLE_WIDTH, false).map(([text, ink]): Span => [
+      isTerse ? text.charAt(0) : text,
+      ink,
+    ]);
+    writeSpans(canvas, { x: roleX, y }, role, ROLE_WIDTH);
     canvas.write({ x: termX, y }, terms[row] ?? "", termInk(node));
-    if (pitch === 1) continue;
-    writeSpans(canvas, { x: roleX, y: y + 1 }, timerBar(node, left - roleX), left - roleX);
+    if (pitch === 1 || isTerse) continue;
+    writeSpans(canvas, { x: 2, y: y + 1 }, timerBar(node, left - 2), left - 2);
   }
   return left;
 }
 
 /** A lane without a message shows its node's timer instead, and its vote during an election. */
-function drawLanes(canvas: Canvas, scene: Scene, x: number, pitch: Pitch): void {
+function drawLanes(
+  canvas: Canvas,
+  scene: Scene,
+  x: number,
+  { pitch, hasTimers }: { readonly pitch: Pitch; readonly hasTimers: boolean },
+): void {
   const width = Math.min(LANE.maxWidth, canvas.width - x - 1);
   const lanes = assignLanes(scene.messages, Math.min(2, pitch));
   canvas.write({ x, y: 0 }, "messages".padEnd(width - 7) + (width > 15 ? "from/to" : ""), "dim");
@@ -112,7 +155,9 @@ function drawLanes(canvas: Canvas, scene: Scene, x: number, pitch: Pitch): void 
     const own = lanes.get(node.id) ?? [];
     for (const [line, lane] of own.entries()) drawLane(canvas, { x, y: y + line }, width, lane);
     if (own.length > 0) continue;
-    const timer = pitch === 1 ? timerBar(node, Math.max(TIMER_WIDTH, width - 12)) : [];
+    const timer = hasTimers
+      ? timerBar(node, Math.max(Math.min(TIMER_WIDTH, width - 1), width - 12))
+      : [];
     const isDecided = leadersIn(scene).some(({ term }) => term === node.term);
     const remarks = remarksOn(isDecided ? { ...node, votedFor: null } : node);
     const variants = [...remarks.map((remark) => timer.concat(remark)), timer];

@@ -1,3 +1,4 @@
+import { leadersIn } from "../../dash/diagram/scene-facts.ts";
 import { type Caption, CAPTION_MAX_LENGTH } from "../../dash/story/caption.ts";
 import type { Film, FilmStep } from "../../dash/story/film.ts";
 import { isTurn } from "../../playback/trace-event.ts";
@@ -20,6 +21,7 @@ export class FilmEditor implements Film {
   /** Null while the story prepares something that the viewer need not watch. */
   #caption: Caption | null = null;
   #options: CaptionOptions = {};
+  #needsLogs = false;
 
   constructor(name: string, title: string) {
     this.name = name;
@@ -45,6 +47,12 @@ export class FilmEditor implements Film {
     for (const page of paginate(text)) this.#addCaptioned(this.tape.still(), page);
   }
 
+  /** Ends the film with the reason why its story could not go on. */
+  fail(reason: string): void {
+    this.caption(reason, { title: `${this.name} has failed` });
+    this.isComplete = true;
+  }
+
   /** Adds the events that the tape has read. */
   cut(): void {
     for (const shot of this.tape.take(this.#options)) {
@@ -67,8 +75,16 @@ export class FilmEditor implements Film {
   #addStep({ momentAt }: Shot, newText: string): void {
     if (this.#caption === null) return;
     const { isSimulated = false } = this.tape.options;
-    const sentence = `${newText} ${momentAt(1).sentence}`.trim();
-    this.steps.push({ caption: this.#caption, sentence, isSimulated, momentAt });
+    const moment = momentAt(1);
+    // Captions and checks refer to the logs, so once shown they stay until the next election.
+    const needsLogs = moment.needsLogs || (this.#needsLogs && leadersIn(moment.scene).length > 0);
+    this.#needsLogs = needsLogs;
+    this.steps.push({
+      caption: this.#caption,
+      sentence: `${newText} ${moment.sentence}`.trim(),
+      isSimulated,
+      momentAt: (progress) => ({ ...momentAt(progress), needsLogs }),
+    });
   }
 }
 

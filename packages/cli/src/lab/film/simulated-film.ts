@@ -13,7 +13,11 @@ export async function addSimulation(
     scenes: [NodePicture[], NodePicture[]];
     parts: SimulatedCue[][];
   }>("film", name, rule);
-  film.changeTape({ ids: scenes[0].map(({ nodeId }) => nodeId), isSimulated: true });
+  film.changeTape({
+    ids: scenes[0].map(({ nodeId }) => nodeId),
+    isSimulated: true,
+    lacksCommitRule: name === "figure-8" && rule === "without-rule",
+  });
   for (const [at, cues] of parts.entries()) {
     // The first part sets the cluster up.
     const text = captions[at - 1];

@@ -19,7 +19,7 @@ const GAP_MS = 20 * FLIGHT_MS;
 /** A step ends with its messages this far on their way, so that a paused picture shows them. */
 const FLIGHT_SHOWN = 0.8;
 
-/** A slow node's timer is sampled within this time after an event. */
+/** A sample of the timers that is this much later than an event shows its effect. */
 const SAMPLE_MS = 300;
 
 type Timers = ReadonlyMap<NodeId, Workings["timer"]>;
@@ -33,6 +33,7 @@ export interface Shot {
 export interface TapeOptions {
   readonly ids: readonly NodeId[];
   readonly isSimulated?: boolean;
+  readonly lacksCommitRule?: boolean;
   readonly isSlow?: boolean;
   readonly showsPreVotes?: boolean;
 }
@@ -176,14 +177,11 @@ export class Tape {
       const arrivesAtMs = times.get(partner) ?? null;
       const isKnown = event.fact.kind === "send" && (arrivesAtMs !== null || !this.hasLateMessages);
       this.#events.push({ ...event, atMs: this.#nowMs, ...(isKnown ? { arrivesAtMs } : {}) });
-      this.#wallMs = Math.max(this.#wallMs, event.atMs + SAMPLE_MS);
+      const sample = this.#timers.find(({ wallMs }) => wallMs >= event.atMs + SAMPLE_MS);
+      this.#wallMs = Math.max(this.#wallMs, sample?.wallMs ?? event.atMs + SAMPLE_MS);
       if (event.fact.kind === "start" && this.#down.delete(event.nodeId)) {
         sentence = {
           sentence: `${event.nodeId} restarts as a follower, with the log and the term that are on its disk.`,
-        };
-      } else if (this.options.isSimulated === true && commitsOldEntry(event)) {
-        sentence = {
-          sentence: `${event.nodeId} lacks the rule, and commits entry ${event.after.commitIndex} of an older term, just because a majority has it.`,
         };
       }
     }
@@ -228,6 +226,7 @@ export class Tape {
         nodes,
         links,
         selectedId: null,
+        lacksCommitRule: this.options.lacksCommitRule === true,
       });
     };
   }
@@ -235,12 +234,6 @@ export class Tape {
 
 function withoutMessages(moment: Moment, sentence: string): Moment {
   return { ...moment, sentence, scene: { ...moment.scene, messages: [], hasClient: false } };
-}
-
-/** The live view's sentences assume a correct leader, which never does this. */
-function commitsOldEntry({ fact, after, detail }: TraceEvent): boolean {
-  if (fact.kind !== "apply" || after.role !== "leader") return false;
-  return detail?.log.some(({ index, term }) => index === fact.index && term < after.term) === true;
 }
 
 function showsNews(scene: Scene, before: Scene): boolean {
@@ -257,9 +250,9 @@ function gist({ nodes }: Scene): string {
   return JSON.stringify(
     nodes.map(({ role, member, term, votes, workings }) => [
       [role, member, term, votes, workings?.snapshot],
-      workings?.log.filter(
-        ({ name, kind }) => name !== null || kind === "joint" || kind === "new" || kind === "bare",
-      ),
+      workings?.log.filter(({ name, kind }) => name !== null || kind === "joint" || kind === "new"),
+      // No sentence tells that a follower hears of the commit of these.
+      workings?.log.filter(({ kind }) => kind === "bare").map((entry) => entry.term),
     ]),
   );
 }

@@ -55,6 +55,9 @@ export const figure7: Story = {
         entries: node.entries.filter(({ index }) => index <= log.length),
       })),
     );
+    await stage.caption(
+      "The logs are equal. Entry 11 is the empty entry (no-op) with which n1 began its term: committing it has committed all before it. Any grey entries after it are Quorate's own bookkeeping.",
+    );
     stage.check(
       "all seven logs hold n1's ten entries, followed by its no-op",
       stage.nodes.every((node) => log.every((term, at) => termAt(node, at + 1) === term)),

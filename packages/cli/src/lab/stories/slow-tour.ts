@@ -60,6 +60,7 @@ async function failover(stage: Stage): Promise<void> {
     { title: "Tour 4/6: Catching up" },
   );
   await write(stage, daemons.up, "2");
+  await stage.show();
   await stage.start(old);
 }
 

@@ -4,7 +4,7 @@ import type { Stage, Story } from "../stage.ts";
 import { checkSameState, startIdleCluster, readX, votersAt } from "./scenes.ts";
 
 const SHORT_LOG = ["--snapshot-log-bytes", "32768", "--trailing-entries", "2"];
-const FILLING = ".".repeat(4000);
+const FILLING = "abcdefghij".repeat(400);
 const CHUNK_BYTES = 256 * 1024;
 
 /** Writes new keys until `isEnough` returns true. */

@@ -137,9 +137,13 @@ function isCounted(tally: Tally, id: NodeId, run: FaultyRun): boolean {
 function wordsFor(message: RaftMessage): string {
   switch (message.type) {
     case "AppendEntries":
-      return message.entries.length > 0 ? "AppendEntries" : "heartbeat|commit ";
+      return message.entries.length > 0
+        ? "AppendEntries"
+        : `heartbeat|commit (\\w+=|up to ${message.leaderCommit}$)`;
     case "AppendEntriesReply":
-      return message.success ? `ok|confirmed|stored up to ${message.matchIndex}$` : "rejected";
+      return message.success
+        ? `ok|confirmed|(stored|matches) up to ${message.matchIndex}$`
+        : "rejected";
     case "RequestVoteReply":
       return message.voteGranted ? "vote granted" : "vote refused";
     case "PreVoteReply":

@@ -100,6 +100,17 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
   "NODES rejects? NODE's AppendEntries": (run, id, to) =>
     sent(run, id, to, (one) => one.type === "AppendEntriesReply" && !one.success),
+  "reject NODE's .*?[:;] NODES lacks? entry #": (run, to, id, index) =>
+    sent(
+      run,
+      id,
+      to,
+      (one) =>
+        one.type === "AppendEntriesReply" &&
+        !one.success &&
+        one.conflictTerm === null &&
+        one.prevLogIndex === Number(index),
+    ),
   "NODE steps nextIndex back to # for NODES": (run, id, next, peer) =>
     was(run, id, ({ peers }) =>
       peers.some((one) => one.id === peer && one.nextIndex === Number(next)),
@@ -130,7 +141,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
   "NODE adds NODES without a vote": (run, id, added) =>
     run.now(id).configuration.learners.includes(added),
-  "NODE appends C_old,new.* # of . copies needed in C_old, # of": (run, id, inOld, inNew) => {
+  "NODE appends C_old,new.* # cop(?:y|ies) in C_old .* and # in C_new": (run, id, inOld, inNew) => {
     const { configuration, configurationIndex: index } = run.now(id);
     const known = supportersOf({ of: "copies", index }, id, run);
     const counts = [configuration.votersOutgoing, configuration.voters].map(

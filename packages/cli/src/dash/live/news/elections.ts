@@ -95,7 +95,7 @@ function campaignNews(turn: LiveEvent, situation: Situation): News {
   const isPreVote = isTurn(turn, "preVote");
   const winner = events.find((one) => isTurn(one, "won") && one.term === term)?.nodeId;
   if (winner !== undefined && !isPreVote) {
-    const text = `${nodeId} times out and asks for votes in term ${term}. It is too late: a majority has already given its votes of that term to ${winner}.`;
+    const text = lateText(turn, winner, events);
     return { text, atMs: turn.atMs, weight: situation.leaders.length > 0 ? -12 : 0 };
   }
   const answers = isPreVote ? preVotesFor(turn, events) : answersIn(term, events);
@@ -105,6 +105,26 @@ function campaignNews(turn: LiveEvent, situation: Situation): News {
   // A minority campaigns again and again, and must not interrupt the story of the majority.
   const why = `${text.replace(/…$/u, ".")} ${nodeId} cannot reach a majority.`;
   return { text: fitting(why, text), atMs, weight: situation.leaders.length > 0 ? -12 : 0 };
+}
+
+/** A campaign for a term that another node has won. */
+function lateText(
+  { nodeId, term }: LiveEvent,
+  winner: string,
+  events: readonly LiveEvent[],
+): string {
+  const asks = `asks for votes in term ${term}`;
+  const replies = events
+    .filter(isExchange)
+    .filter(
+      ({ fact: { message } }) => message.type === "RequestVoteReply" && message.term === term,
+    );
+  if (replies.some((one) => one.fact.kind === "receive" && one.nodeId === nodeId)) {
+    return `${nodeId} ${asks} in vain, as ${winner} has won it. At its next timeout, it can try term ${term + 1}.`;
+  }
+  return replies.some(({ fact }) => fact.kind === "send" && fact.peer === nodeId)
+    ? `${nodeId} ${asks}, but each node has one vote per term, and a majority has given it to ${winner}.`
+    : `${nodeId} times out and ${asks}, unaware that ${winner} has won that term…`;
 }
 
 function campaignText(

@@ -1,5 +1,6 @@
 import type { Configuration, NodeId } from "@quorate/wire";
 import { listed } from "../../../output/listed.ts";
+import { SINGULAR } from "../../diagram/tally.ts";
 import type { LiveEvent } from "../activity.ts";
 import { countIn, type Situation } from "../situation.ts";
 
@@ -28,12 +29,13 @@ export function they(ids: readonly NodeId[], singular: string, plural: string): 
 export function counted(
   configuration: Configuration,
   ids: readonly NodeId[],
-  what: string,
+  what: keyof typeof SINGULAR,
+  purpose = "",
 ): string {
   const { count, needed, inNew } = countIn(configuration, ids);
   return inNew === undefined
-    ? `${count} of the ${needed} ${what} that it needs`
-    : `${count} of ${needed} ${what} needed in C_old, ${inNew.count} of ${inNew.needed} in C_new`;
+    ? `${count} of the ${needed} ${what} that it needs${purpose}`
+    : `${count} ${count === 1 ? SINGULAR[what] : what} in C_old (needs ${needed}) and ${inNew.count} in C_new (needs ${inNew.needed})`;
 }
 
 /** The last of `events` and those just before it in the same term, which are told together. */

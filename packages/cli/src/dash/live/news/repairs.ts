@@ -54,10 +54,30 @@ function rejectionNews(
   const text =
     ids.length === 1
       ? `${rejects}, which continues from ${peer}'s entry ${prevLogIndex}: ${found}. A log grows only from an entry that matches.`
-      : `${rejects}: the entry from which it continues is missing from their logs, or is of another term there.`;
-  const others = idsOf(overwrites.filter(({ atMs }) => Math.abs(atMs - last.atMs) < flightMs / 2));
-  const both = `${rejects}, lacking the entry from which it continues. ${they(others, "drops", "drop")} entries that conflict with the new ones.`;
-  return [{ text: others.length === 0 ? text : fitting(both, text), atMs: last.atMs, weight: 0.2 }];
+      : fitting(
+          `${rejects}, as the entry before the new ones must match: ${mismatches(wave, (index) => `entry ${index}`)}.`,
+          `${rejects}, as the preceding entry must match: ${mismatches(wave, () => "it")}.`,
+          `${rejects}, as the preceding entry does not match.`,
+        );
+  const others = overwrites.filter(({ atMs }) => Math.abs(atMs - last.atMs) < flightMs / 2);
+  const isSame = wave.every(({ fact }) => fact.message.prevLogIndex === prevLogIndex);
+  const both = [dropsIn(others), `${they(idsOf(others), "drops", "drop")} entries`].map(
+    (drops) =>
+      `${rejects}, lacking ${isSame ? `${peer}'s entry ${prevLogIndex}` : "the preceding entry"}. ${drops}, in conflict with ${peer}'s log.`,
+  );
+  return [
+    { text: others.length === 0 ? text : fitting(...both, text), atMs: last.atMs, weight: 0.2 },
+  ];
+}
+
+function mismatches(wave: readonly Rejection[], nameOf: (index: number) => string): string {
+  const clauseOf = ({ fact: { message } }: Rejection, ids: readonly string[]): string =>
+    message.conflictTerm === null
+      ? `${they(ids, "lacks", "lack")} ${nameOf(message.prevLogIndex)}`
+      : `${they(ids, "has", "have")} ${nameOf(message.prevLogIndex)} from another term`;
+  const alike = (one: Rejection): Rejection[] =>
+    wave.filter((other) => clauseOf(other, []) === clauseOf(one, []));
+  return [...new Set(wave.map((one) => clauseOf(one, idsOf(alike(one)))))].toSorted().join("; ");
 }
 
 function nextIndexIn(detail: NodeDetail | undefined, peer: string): number {
@@ -94,18 +114,19 @@ function droppedBy(event: Exchange): LoggedEntry[] {
   return detailBefore?.log.filter((entry) => entry.index >= first && !holds(event, entry)) ?? [];
 }
 
+function dropsIn(wave: readonly Exchange[]): string {
+  const byRange = Map.groupBy(wave, (event) =>
+    entriesText(droppedBy(event)[0]?.index ?? 0, event.before.lastIndex),
+  );
+  return Array.from(byRange, ([range, its]) => `${they(idsOf(its), "drops", "drop")} ${range}`)
+    .toSorted()
+    .join(", ");
+}
+
 function overwriteNews(wave: readonly Exchange[], situation: Situation): News[] {
   const last = wave.at(-1);
   if (last === undefined) return [];
-  const rangeOf = (event: Exchange): string =>
-    entriesText(droppedBy(event)[0]?.index ?? 0, event.before.lastIndex);
   const names = namesIn(wave.flatMap(droppedBy), situation);
-  const drops = Array.from(
-    Map.groupBy(wave, rangeOf),
-    ([range, its]) => `${they(idsOf(its), "drops", "drop")} ${range}`,
-  )
-    .toSorted()
-    .join(", ");
   // Only in a story whose nodes lack one of Raft's rules.
   const wasCommitted = wave
     .flatMap(droppedBy)
@@ -116,7 +137,7 @@ function overwriteNews(wave: readonly Exchange[], situation: Situation): News[] 
   const all = `${they(idsOf(wave), "drops", "drop")} entries`;
   const why = `: ${fate} in conflict with the log of the leader ${last.fact.peer}`;
   const whole = `${why}, whose entries always win.`;
-  const text = fitting(drops + names + whole, all + names + whole, `${all}${why}.`);
+  const text = fitting(dropsIn(wave) + names + whole, all + names + whole, `${all}${why}.`);
   return [{ text, atMs: last.atMs, weight: names === "" ? 0.1 : 0.9 }];
 }
 

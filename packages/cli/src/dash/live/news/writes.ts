@@ -73,6 +73,9 @@ export function pendingText(leader: LiveEvent, situation: Situation): string | n
   const { name, index, term } = entry;
   const holders = holdersOf(entry, situation);
   if (term < after.term) {
+    if (situation.lacksCommitRule === true) {
+      return `${nodeId} has inherited ${name} from term ${term}. It lacks the rule, so it will commit that as soon as it knows that a majority has it…`;
+    }
     const rule = `a majority must first store an entry of its own term ${after.term}`;
     return hasQuorum(configuration, (id) => holders.includes(id))
       ? `A majority has ${name} of term ${term}, but ${nodeId} may not commit an older term's entry by counting copies: ${rule}.`
@@ -85,7 +88,7 @@ export function pendingText(leader: LiveEvent, situation: Situation): string | n
   const count =
     known.length === 0
       ? "waits until it knows that a majority has it on disk"
-      : `knows of ${counted(configuration, known, "copies")} to commit it`;
+      : `knows of ${counted(configuration, known, "copies", " to commit it")}`;
   const waits = hasQuorum(
     configuration,
     (id) => known.includes(id) || reaches(nodeId, id, situation),
@@ -187,5 +190,5 @@ export function orphanText(situation: Situation): string | null {
     return `${nodeId} committed ${entry.name}, but is gone before the others heard so. A majority has the entry, so only a node that has it can win the next election.`;
   }
   const where = holders.length === 0 ? "on no running node" : `on ${listed(holders)}`;
-  return `The leader ${nodeId} is gone. ${entry.name} is ${where}, not known to be committed: the next leader's log decides whether it is kept.`;
+  return `The leader ${nodeId} is gone, and ${entry.name} is ${where}, not known to be committed: the next leader's log decides whether it is kept.`;
 }
