@@ -78,7 +78,7 @@ machine is suspended.
 
 \`quorated --check-config\` validates the settings and the key files, and prints each setting with its
 source. It exits with 0 or 2, and opens neither the data directory nor the port, so it is safe next
-to a running node.
+to a running node. It checks the syntax and the imports of an ES module in \`app\`, but runs none of its code.
 
 ## Environment variables
 

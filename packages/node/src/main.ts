@@ -37,7 +37,7 @@ if (commandLine?.kind === "check") {
   const { stdout, stderr, exitCode } = await checkConfig(commandLine.config, commandLine.sources);
   process.stdout.write(stdout);
   process.stderr.write(stderr);
-  exitWith(exitCode);
+  process.exitCode = exitCode;
 }
 
 /** Exits when the output is written, even if an application's module has left a timer or socket open. */

@@ -170,3 +170,4 @@ export { LOST_FILES_REMEDY, NO_SNAPSHOT_ROOM, shrinkRemedy } from "./protocol/di
 export type { LineagePosition as HistoryPosition } from "./protocol/requests/backup.ts";
 export * from "./protocol/typed/typed-messages.ts";
 export * from "./protocol/typed/value-cells.ts";
+export { hashComparisonKey, hashVersionOf } from "./protocol/state-comparison.ts";

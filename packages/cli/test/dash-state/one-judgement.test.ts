@@ -247,6 +247,24 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
     ],
     [],
   ],
+  [
+    "a skipped application hash is no difference",
+    [
+      { ...A, applicationHash: "a" },
+      { ...A, skippedHashVersion: 0 },
+      { ...A, applicationHash: "a" },
+    ],
+    [],
+  ],
+  [
+    "a skipped application hash hides no alarm",
+    [
+      { ...A, skippedHashVersion: 0 },
+      { ...A, applicationHash: "a" },
+      { ...A, ...ALARM, skippedHashVersion: 0 },
+    ],
+    [blamed("n3")],
+  ],
   ["a store with room", [{}, { storeBytes: 79 }, {}], []],
   [
     "a nearly full store",

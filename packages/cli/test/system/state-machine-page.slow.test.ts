@@ -123,11 +123,13 @@ test("up --app: a bad module is refused before a node is stopped or data is touc
   const path = ledgerWith(quorate, "ledger", "");
   await quorate.up("-n", "1", "--app", path);
   const transfer = await openAccounts(quorate);
-  writeFileSync(path, 'setInterval(() => {}, 1000); throw new Error("oops");');
-  assert.match(await refused("up", "--fresh", "-y"), /failed to load: oops/u);
-  assert.match(await refused("restart", "n1"), /failed to load: oops/u);
-  assert.match(await refused("member", "replace", "n1"), /failed to load: oops/u);
+  writeFileSync(path, "export default {");
+  assert.match(await refused("up", "--fresh", "-y"), /failed to load/u);
+  assert.match(await refused("restart", "n1"), /failed to load/u);
+  assert.match(await refused("member", "replace", "n1"), /failed to load/u);
   await transfer();
+  // A check runs no code, so only a start finds this.
+  writeFileSync(path, 'setInterval(() => {}, 1000); throw new Error("oops");');
   await quorate.succeed("kill", "n1");
   assert.match((await quorate.fail(1, "start")).stderr, /code 2[^]*failed to load: oops/u);
   await quorate.succeed("up", "--app", LEDGER);

@@ -21,6 +21,7 @@ import { surveyNodes } from "../connection/survey.ts";
 import { type CallRequest, callRequest } from "../connection/call-request.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
+import { standingOf } from "./majority-state.ts";
 
 /** Chunks in flight. They hide the round trip, and bound the memory of both sides. */
 const WINDOW = 4;
@@ -38,12 +39,14 @@ export interface BackupProgress {
   readonly bytes: number;
   /** An estimate while receiving, and never less than `bytes`. */
   readonly totalBytes: number;
+  /** Set while receiving from a node whose state differs from another's, if no majority shows which is right. */
+  readonly isDisputed?: true;
 }
 
 export interface SaveBackupOptions {
   /** `stale` needs no quorum, but the backup may lack acknowledged writes. */
   readonly consistency?: "linearizable" | "stale" | null | undefined;
-  /** The `host:port` of the only node to use. Default: any, preferably a follower. */
+  /** The `host:port` of the only node to use. Default: one with the majority's state, preferably a follower. */
   readonly endpoint?: string | null | undefined;
   /** Limits the search for a node, and each wait for data, but not the whole backup. */
   readonly timeoutMs?: number | null | undefined;
@@ -79,6 +82,8 @@ export class BackupSaver {
   readonly #onProgress: (progress: BackupProgress) => void;
   /** Nodes whose transfer has failed. They are tried last. */
   readonly #failed: string[] = [];
+  /** Endpoints whose state was disputed at the last survey. */
+  #disputed: readonly string[] = [];
   #transfer: BackupTransfer | null = null;
 
   /** @throws RequestError `invalid`. */
@@ -153,11 +158,12 @@ export class BackupSaver {
     const transfer = await this.#open();
     this.#transfer = transfer;
     const { endpoint, estimatedBytes } = transfer;
+    const doubt = this.#disputed.includes(endpoint) ? { isDisputed: true as const } : {};
     let bytes = 0;
     for await (const chunk of transfer.chunks()) {
       bytes += chunk.length;
       const totalBytes = Math.max(bytes, estimatedBytes);
-      this.#onProgress({ stage: "receiving", endpoint, bytes, totalBytes });
+      this.#onProgress({ stage: "receiving", endpoint, bytes, totalBytes, ...doubt });
       yield chunk;
     }
   }
@@ -190,9 +196,10 @@ export class BackupSaver {
       const errors = [...refusals, ...failures];
       const final = errors.find(({ code }) => FINAL.has(code));
       if (final !== undefined) throw final;
-      const isHopeless = errors.every(({ code }) =>
-        ["notUpgraded", "untrustedNode"].includes(code),
-      );
+      // Every round would call an application's failing `save` again.
+      const cannotSave = refusals.length > 0 && refusals.every(({ code }) => code === "conflict");
+      const isHopeless =
+        cannotSave || errors.every(({ code }) => ["notUpgraded", "untrustedNode"].includes(code));
       const deadlineMs = beganMs + timeoutOf(this.#limits);
       if ((isHopeless && errors.length > 0) || stack.nowMs() >= deadlineMs) throw noSource(errors);
       await new Promise<void>((resolve) => void stack.after(ROUND_PAUSE_MS, resolve));
@@ -206,7 +213,12 @@ export class BackupSaver {
     const timeoutMs = Math.min(Math.max(left.timeoutMs, lastMs), round * STATUS_TIMEOUT_MS);
     const limits = { signal: left.signal, timeoutMs };
     const { statuses, failures } = await surveyNodes(this.#calls, limits, "backup");
+    const answers = statuses.map(([, status]) => status);
+    this.#disputed = statuses
+      .filter(([, status]) => standingOf(status, answers) === "disputed")
+      .map(([endpoint]) => endpoint);
     const endpoints = statuses
+      .filter(([, status]) => standingOf(status, answers) !== "outvoted")
       .toSorted(([, a], [, b]) => compareSources(a, b, this.#isStale))
       .map(([endpoint]) => endpoint);
     const failedAt = (endpoint: string): number => this.#failed.lastIndexOf(endpoint);
@@ -241,6 +253,7 @@ interface BackupSources {
  * Without one, the node that has applied the most loses the least.
  */
 function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
+  // Of two disputed states, prefer the leader's: its replies were the acknowledged ones.
   const bySoundness = Number(isSuspect(a)) - Number(isSuspect(b));
   const byProgress = b.lastApplied - a.lastApplied;
   const byRole = rankOf(a) - rankOf(b);

@@ -25,6 +25,8 @@ const NO_ENTRIES: readonly LogEntry[] = [];
  * small entry can be expensive, so it stops after a turn's work and keeps the rest as its backlog.
  */
 export class EntryApplier<Result> {
+  /** While it is set, entries only join the backlog. */
+  isDelayed = false;
   readonly #options: EntryApplierOptions<Result>;
   #lastApplied: LogIndex;
   #backlog = NO_ENTRIES;
@@ -47,6 +49,10 @@ export class EntryApplier<Result> {
     return this.#backlog.length > 0;
   }
 
+  get needsTurn(): boolean {
+    return this.hasBacklog && !this.isDelayed;
+  }
+
   /** Applies the backlog and then `committed`, as far as one event loop iteration allows. */
   applyTurn(committed: readonly LogEntry[], leaderId: NodeId | null): void {
     const { stateMachine, observer } = this.#options;
@@ -55,6 +61,7 @@ export class EntryApplier<Result> {
     let count = 0;
     for (let entry = entries[0]; entry !== undefined; entry = entries[count]) {
       if ((stateMachine.work ?? 0) >= endWork) break;
+      if (this.isDelayed) break;
       if (entry.kind === "command" && stateMachine.prepare?.(entry) === true) continue;
       this.#apply(entry, leaderId);
       count += 1;

@@ -391,6 +391,15 @@ export class RaftDriver<Result> {
     return this.#snapshots.status();
   }
 
+  /** Applies no further entry for a while. Replication and heartbeats go on. */
+  delayApplying(delayMs: number): void {
+    this.#applier.isDelayed = true;
+    this.#clock.after(delayMs, () => {
+      this.#applier.isDelayed = false;
+      this.#scheduleStep();
+    });
+  }
+
   /** The log entry at `index`, committed or not; null if there is none. */
   entryAt(index: LogIndex): LogEntry | null {
     return this.#core.entryAt(index);
@@ -542,7 +551,7 @@ export class RaftDriver<Result> {
     this.#apply(output.committedEntries, view.leaderId);
     this.#pauseOrResume();
     this.#answerReads(output, view.leaderId);
-    if (this.#core.hasOutput() || this.#applier.hasBacklog) this.#scheduleStep();
+    if (this.#core.hasOutput() || this.#applier.needsTurn) this.#scheduleStep();
   }
 
   /** Sends, in order, the deferred messages whose batches are now durable. */

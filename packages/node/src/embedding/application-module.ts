@@ -5,6 +5,8 @@ import type { AnyApplication } from "../kv/application.ts";
 import { validate } from "./application-claim.ts";
 
 const EXPORT = "export default () => new MyApplication()";
+const RUN_IT = "run it with node to see where";
+const LINKED = "linked";
 
 /**
  * Loads the module of the setting `app`. Its default export is an application, or a function that
@@ -13,30 +15,65 @@ const EXPORT = "export default () => new MyApplication()";
  * @throws ConfigError
  */
 export async function loadApplication(path: string): Promise<AnyApplication> {
-  const attempt = async <T>(what: string, remedy: string, step: () => T): Promise<Awaited<T>> => {
-    try {
-      return await step();
-    } catch (error) {
-      const problem = `${path} ${what}: ${error instanceof Error ? error.message : String(error)}`;
-      throw new ConfigError([{ key: "app", problem, remedy }]);
-    }
-  };
-  await attempt("cannot be read", "the path of a JavaScript or TypeScript module", () => {
-    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
-      throw new Error("no such file");
-    }
-  });
+  await requireFile(path);
   const module = await attempt(
+    path,
     "failed to load",
-    "run it with node to see where",
+    RUN_IT,
     () => import(pathToFileURL(path).href) as Promise<{ default?: { default?: unknown } }>,
   );
   // A module that was compiled to CommonJS has its default export one level down.
   const exported: unknown = module.default?.default ?? module.default;
-  return await attempt("does not provide an application", EXPORT, async () => {
+  return await attempt(path, "does not provide an application", EXPORT, async () => {
     if (exported === undefined) throw new Error("it has no default export");
     const created = typeof exported === "function" ? await (exported as () => unknown)() : exported;
     validate(created as AnyApplication);
     return created as AnyApplication;
   });
+}
+
+/**
+ * Checks the module's syntax, imports and default export, but runs none of it: its top level or its
+ * factory may reset files that a running node uses. Of a CommonJS module it checks only that it exists.
+ *
+ * @throws ConfigError
+ */
+export async function checkApplicationModule(path: string): Promise<void> {
+  await requireFile(path);
+  // All imports are parsed and linked before the first is evaluated, and that one ends the evaluation.
+  const [stop, target] = [moduleUrl(`throw "${LINKED}";`), pathToFileURL(path).href];
+  const source = `import ${JSON.stringify(stop)}; import application from ${JSON.stringify(target)};`;
+  await attempt(path, "failed to load", RUN_IT, () =>
+    import(moduleUrl(source)).catch((error: unknown) => {
+      if (error === LINKED) return;
+      const lacksExport = String(error).includes(`${target}' does not provide an export`);
+      throw lacksExport ? new Error(`it has no default export, such as ${EXPORT}`) : error;
+    }),
+  );
+}
+
+function moduleUrl(source: string): string {
+  return `data:text/javascript,${encodeURIComponent(source)}`;
+}
+
+function requireFile(path: string): Promise<void> {
+  return attempt(path, "cannot be read", "the path of a JavaScript or TypeScript module", () => {
+    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
+      throw new Error("no such file");
+    }
+  });
+}
+
+async function attempt<T>(
+  path: string,
+  what: string,
+  remedy: string,
+  step: () => T,
+): Promise<Awaited<T>> {
+  try {
+    return await step();
+  } catch (error) {
+    const problem = `${path} ${what}: ${error instanceof Error ? error.message : String(error)}`;
+    throw new ConfigError([{ key: "app", problem, remedy }]);
+  }
 }

@@ -3,7 +3,8 @@ import { QuorateError } from "@quorate/wire";
 import { BackupDecoder } from "@quorate/wire/backup";
 import { refuseForMemory } from "@quorate/wire/founding";
 import type { AnyApplication } from "../kv/application.ts";
-import { borrowApplication, loadCopy } from "../kv/application-copy.ts";
+import { borrowApplication } from "../kv/application-copy.ts";
+import { HostedApplication } from "../kv/hosted-application.ts";
 import { ApplicationReader } from "../kv/snapshot/application-records.ts";
 import { queueOf } from "../kv/snapshot/saved-chunks.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -43,6 +44,7 @@ export class BackupLoader {
   });
   readonly #decoder = new BackupDecoder((content) => this.#restorer.write(content));
   #loaded: KvState | null = null;
+  #receivedBytes = 0;
 
   constructor(plan: RestorePlan, means: RestoreMeans) {
     this.#plan = plan;
@@ -52,8 +54,13 @@ export class BackupLoader {
   /** @throws BackupError, or a QuorateError if the backup would not fit in memory. */
   write(chunk: Uint8Array): void {
     this.#decoder.write(chunk);
+    this.#receivedBytes += chunk.length;
+    const { sizeBytes } = this.#plan;
+    // The header does not tell the size of an application's state, but that is the rest of the file.
+    const readBytes = this.#application.sizeBytes;
+    const applicationBytes = readBytes === 0 ? 0 : readBytes + sizeBytes - this.#receivedBytes;
     // Older commands do not check this, and a reservation does not tell the number of keys.
-    const size = { sizeBytes: this.#plan.sizeBytes, keys: this.#decoder.header?.keys ?? 0 };
+    const size = { sizeBytes, applicationBytes, keys: this.#decoder.header?.keys ?? 0 };
     const refusal = refuseForMemory(size, this.#means.memoryLimitBytes);
     if (refusal !== null) throw new UnfitBackupError(`the node ${refusal}`);
   }
@@ -72,7 +79,7 @@ export class BackupLoader {
     finishBackupContent(this.#restorer, header);
     assert(this.#loaded !== null, "the restorer finished without a state");
     const state = this.#loaded;
-    const application = this.#restorer.hasApplication ? this.#application.chunks : null;
+    const application = this.#restorer.hasApplication ? [...this.#application.chunks] : null;
     if (revision <= state.revision) {
       throw new UnfitBackupError(`its revision ${state.revision} is not below ${revision}`);
     }
@@ -99,16 +106,26 @@ export class BackupLoader {
   }
 
   /**
-   * Call after {@link finish}, before its chunks are read. Verifies that the application can load
-   * its state, and leaves it as it was, because this restore may still be abandoned.
+   * Verifies that the application can load its state, and leaves it as it was, because this restore may
+   * still be abandoned. Call it after the chunks of {@link finish} were read: it gives away the only copy.
    */
   async tryApplication(
     counted: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>,
   ): Promise<void> {
     const { application, clock } = this.#means;
     if (application === undefined || !this.#restorer.hasApplication) return;
-    const chunks = counted(this.#application.chunks);
-    await borrowApplication(application, clock, () => loadCopy(application, chunks, clock));
+    const chunks = counted(drain(this.#application.chunks));
+    await borrowApplication(application, clock, () =>
+      new HostedApplication(application).load(chunks, clock),
+    );
+  }
+}
+
+function* drain(chunks: Uint8Array[]): Iterable<Uint8Array> {
+  const queue = queueOf(chunks);
+  for (let chunk; (chunk = queue.take()) !== null;) {
+    noteDropped(chunk.length);
+    yield chunk;
   }
 }
 

@@ -77,9 +77,10 @@ export class RestoreIntake {
     const write = async (): Promise<void> => {
       try {
         if (this.#attempt !== attempt || stage.state?.origin === origin) return;
-        await loader.tryApplication((tried) => this.#counted(attempt, tried));
-        if (this.#attempt !== attempt) return;
-        await stage.write(first, this.#counted(attempt, chunks));
+        await stage.write(first, this.#counted(attempt, chunks), async () => {
+          await loader.tryApplication((tried) => this.#counted(attempt, tried));
+          this.#requireCurrent(attempt);
+        });
         log.info({ backup: plan.backupId, stateHash: first.stateHash }, "has verified the backup");
       } catch (error) {
         if (this.#attempt === attempt) attempt.failure = describe(error);
@@ -92,8 +93,12 @@ export class RestoreIntake {
     for (const chunk of chunks) {
       yield chunk;
       attempt.writtenBytes += chunk.length;
-      if (this.#attempt !== attempt) throw new Error("the restore was abandoned");
+      this.#requireCurrent(attempt);
     }
+  }
+
+  #requireCurrent(attempt: Attempt): void {
+    if (this.#attempt !== attempt) throw new Error("the restore was abandoned");
   }
 }
 

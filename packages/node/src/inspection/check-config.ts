@@ -3,7 +3,7 @@ import type { SettingSources } from "../config/command-line.ts";
 import { ConfigError, formatConfigError } from "../config/config-error.ts";
 import { describeSettings } from "../config/effective-settings.ts";
 import type { NodeConfig } from "../config/node-config.ts";
-import { loadApplication } from "../embedding/application-module.ts";
+import { checkApplicationModule } from "../embedding/application-module.ts";
 import { checkTlsMaterial } from "../security/tls-material.ts";
 import { isBootstrapped } from "../storage/index.ts";
 import { withOwnName } from "../server/own-name.ts";
@@ -38,7 +38,7 @@ export async function checkConfig(
   } else {
     warnings.push(...((await checkTlsMaterial(config).catch(collect)) ?? []));
   }
-  if (config.app !== undefined) await loadApplication(config.app).catch(collect);
+  if (config.app !== undefined) await checkApplicationModule(config.app).catch(collect);
   const stdout = describeSettings(config, sources);
   const stderr = warnings.map((warning) => `warning: ${visibleText(warning)}\n`).join("");
   if (errors.length === 0) {

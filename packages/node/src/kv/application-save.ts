@@ -12,7 +12,7 @@ const BATCH_MS = 100;
 export type ChunkIterator = Iterator<unknown> | AsyncIterator<unknown>;
 
 interface SaveHost {
-  /** Throws if any method of the application has failed. */
+  /** Throws if the application, or this save, has failed. */
   requireSound(): void;
   onThrown(cause: unknown): void;
   onComplete(sizeBytes: number): void;

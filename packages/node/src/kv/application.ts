@@ -21,7 +21,7 @@ export interface Application {
   /**
    * Returns a value that is equal on two members exactly when their states are. If this method
    * exists, the members use it to compare their states. It is called about once a second during
-   * commands, and for a status, but never twice for the same state.
+   * commands, and for a status, but less often if it is slow, and never twice for the same state.
    */
   hash?(): Uint8Array | string;
   /**

@@ -5,15 +5,22 @@ import type { Chunks } from "../ports/state-machine.ts";
 import { TimeSlice } from "../ports/time-slice.ts";
 import { ApplicationSave, type ChunkIterator } from "./application-save.ts";
 import { type QueryResult, runQuery } from "./application-query.ts";
-import { joined } from "./snapshot/application-records.ts";
+import { ChunkJoiner } from "./snapshot/chunk-joiner.ts";
+import { ApplicationCost } from "./application-cost.ts";
 import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { AnyApplication, CommandContext, StreamingApplication } from "./application.ts";
 import { takesContext } from "./apply-signature.ts";
 
+type Fail = (
+  method: ApplicationErrorCode,
+  what: string,
+  options?: ErrorOptions,
+) => ApplicationError;
+
 /**
  * The store's only access to an application. It shares no memory with the application, validates
- * what the application returns, and never calls it again after a failure.
+ * what the application returns, and never calls it again after a failure, unless that was a backup's.
  *
  * Every method throws {@link ApplicationError}.
  */
@@ -27,11 +34,15 @@ export class HostedApplication {
   #loading: Promise<void> | null = null;
   readonly #application: AnyApplication;
   readonly #takesContext: boolean;
+  readonly #cost: ApplicationCost;
+  /** The index of the command that is being applied. */
+  #applyingIndex = 0;
   #failure: ApplicationError | null = null;
   /** Null if the state has changed since it was computed. */
   #hash: string | null = null;
 
-  constructor(application: AnyApplication) {
+  constructor(application: AnyApplication, cost: ApplicationCost = new ApplicationCost()) {
+    this.#cost = cost;
     this.#application = application;
     // oxlint-disable-next-line typescript/unbound-method -- Only its source is read.
     this.#takesContext = takesContext(application.apply);
@@ -53,21 +64,39 @@ export class HostedApplication {
     this.#hash = null;
     this.changeCount += 1;
     const rest = this.#takesContext ? [context] : [];
-    // The command is a view of the log entry, which is still to be stored and sent to followers.
-    const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command), ...rest));
-    return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
+    this.#applyingIndex = context.index;
+    return this.#cost.measureCommand(() => {
+      // The command is a view of the log entry, which is still to be stored and sent to followers.
+      const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command), ...rest));
+      return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
+    });
   }
 
   /** Captures the state. The caller must release the result. */
   save(): ApplicationSave {
-    const state = this.#call("save", () => this.#application.save());
-    const source = types.isUint8Array(state) ? state : this.#call("save", () => iteratorOf(state));
+    return this.#save(this.#fail);
+  }
+
+  /** Like {@link save}, but a failure ends only this save: the node can go on without a backup. */
+  saveForBackup(): ApplicationSave {
+    return this.#save((...failure) => this.#errorOf(...failure));
+  }
+
+  #save(fail: Fail): ApplicationSave {
+    const state = this.#call("save", () => this.#application.save(), fail);
+    const source = types.isUint8Array(state)
+      ? state
+      : this.#call("save", () => iteratorOf(state), fail);
     if (source === null) {
-      throw this.#fail("save", `returned ${describe(state)} instead of a Uint8Array or chunks`);
+      throw fail("save", `returned ${describe(state)} instead of a Uint8Array or chunks`);
     }
+    let failure: ApplicationError | null = null;
     const save: ApplicationSave = new ApplicationSave(source as Uint8Array | ChunkIterator, {
-      requireSound: () => this.#requireSound(),
-      onThrown: (cause) => this.#fail("save", `threw ${describe(cause)}`, { cause }),
+      requireSound: () => {
+        this.#requireSound();
+        if (failure !== null) throw failure;
+      },
+      onThrown: (cause) => (failure ??= fail("save", `threw ${describe(cause)}`, { cause })),
       onComplete: (sizeBytes) => (this.savedBytes = sizeBytes),
       onClosed: () => this.#saves.delete(save),
     });
@@ -142,9 +171,9 @@ export class HostedApplication {
   async #consume(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const application = this.#application;
     if (!loadsChunks(application)) {
-      const parts: Uint8Array[] = [];
-      for await (const chunk of chunks) parts.push(chunk);
-      const state = joined(parts.splice(0));
+      const joiner = new ChunkJoiner();
+      for await (const chunk of chunks) joiner.add(chunk);
+      const state = joiner.take();
       this.#call("load", () => application.load(state));
       return;
     }
@@ -157,37 +186,48 @@ export class HostedApplication {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** 16 hexadecimal digits, after `N:` with a `hashVersion`. Null without a `hash` method. */
+  /**
+   * 16 hexadecimal digits, after `N:` with a `hashVersion`. Null without a `hash` method, or if
+   * statuses have had their share of the node's time.
+   */
   hash(): string | null {
-    if (!this.hasHash) return null;
-    this.#hash ??= (this.hashVersion === 0 ? "" : `${this.hashVersion}:`) + this.#computeHash();
+    if (this.hasHash) this.#hash ??= this.#cost.rationHash("status", () => this.#computeHash());
+    return this.#hash;
+  }
+
+  /** Like {@link hash}, for the members' comparison. Unless one is due, it returns only a known hash. */
+  hashForCheck(isDue: boolean): string | null {
+    if (isDue) this.#hash ??= this.#cost.rationHash("check", () => this.#computeHash());
     return this.#hash;
   }
 
   #computeHash(): string {
     const value = this.#call("hash", () => this.#application.hash?.());
-    if (typeof value === "string" || types.isUint8Array(value)) return shortHash(value);
+    const prefix = this.hashVersion === 0 ? "" : `${this.hashVersion}:`;
+    if (typeof value === "string" || types.isUint8Array(value)) return prefix + shortHash(value);
     throw this.#fail("hash", `returned ${describe(value)} instead of a Uint8Array or a string`);
   }
 
-  #call(method: ApplicationErrorCode, call: () => unknown): unknown {
+  #call(method: ApplicationErrorCode, call: () => unknown, fail = this.#fail): unknown {
     this.#requireSound();
     let result: unknown;
     try {
       result = call();
     } catch (cause) {
-      throw this.#fail(method, `threw ${describe(cause)}`, { cause });
+      throw fail(method, `threw ${describe(cause)}`, { cause });
     }
     if (!types.isPromise(result)) return result;
     // The failure is reported once, not a second time as an unhandled rejection.
     result.catch(() => undefined);
-    throw this.#fail(method, "returned a promise, but must be synchronous");
+    throw fail(method, "returned a promise, but must be synchronous");
   }
 
-  #fail(method: ApplicationErrorCode, what: string, options?: ErrorOptions): ApplicationError {
+  readonly #fail: Fail = (...failure) => (this.#failure ??= this.#errorOf(...failure));
+
+  #errorOf(method: ApplicationErrorCode, what: string, options?: ErrorOptions): ApplicationError {
     const name = method === "load" && loadsChunks(this.#application) ? "loadChunks" : method;
-    this.#failure ??= new ApplicationError(method, `the application's ${name}() ${what}`, options);
-    return this.#failure;
+    const where = method === "apply" ? ` (at log index ${this.#applyingIndex})` : "";
+    return new ApplicationError(method, `the application's ${name}() ${what}${where}`, options);
   }
 }
 

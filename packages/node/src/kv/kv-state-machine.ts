@@ -18,6 +18,7 @@ import type { Action } from "./access/needs.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
 import { ChangeHistory } from "./change-history.ts";
 import { ClientCommands } from "./client-commands.ts";
+import { ApplicationCost, type Stopwatch } from "./application-cost.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { AnyApplication } from "./application.ts";
 import type { ChangeLog } from "./mvcc/change-log.ts";
@@ -79,23 +80,33 @@ export interface LeaseView extends Lease {
  * leaders write into the log, never by this server's clock.
  */
 export class KvStateMachine implements StateMachine<KvResult> {
+  readonly applicationCost: ApplicationCost;
   #state = new KvState();
   readonly #commandsOf = (entry: LogEntry): ClientCommands =>
     new ClientCommands(this.#state, entry, this.#requireApplication);
   #split = new SplitWork(this.#state, this.#commandsOf);
   #isSnapshotOpen = false;
   #isLoading = false;
-  /** The state hash at the last `maintain` command, or null if there was none since startup. */
+  /** The state hash at the last `maintain` command, or null if that computed none. */
   #lastCheck: StateCheck | null = null;
+  /** The cluster time of that command. */
+  #maintainedAtMs = 0;
+  /** See {@link replayThrough}. */
+  #replayIndex = 0;
   /** See {@link holdChanges}. */
   #heldFrom = Infinity;
   /** See {@link stopAt}. */
   #lastRevision = Infinity;
   readonly #application: HostedApplication | null;
 
-  /** @param application A custom state machine to replicate alongside the store. */
-  constructor(application: AnyApplication | null = null) {
-    this.#application = application === null ? null : new HostedApplication(application);
+  /**
+   * @param application A custom state machine to replicate alongside the store.
+   * @param clock Times the application's methods.
+   */
+  constructor(application: AnyApplication | null = null, clock?: Stopwatch) {
+    this.applicationCost = new ApplicationCost(clock);
+    this.#application =
+      application === null ? null : new HostedApplication(application, this.applicationCost);
   }
 
   /** Whether commands for an application may be proposed. */
@@ -115,10 +126,20 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /**
    * A hash of the application's state, or null if there is no application or it has no `hash`
-   * method.
+   * method. Also null while a slow one has had its share of the node's time.
    */
   applicationHash(): string | null {
     return this.#isLoading ? null : (this.#application?.hash() ?? null);
+  }
+
+  /** Null unless the application has a `hash` method. */
+  get applicationHashVersion(): number | null {
+    return this.#application?.hasHash === true ? this.#application.hashVersion : null;
+  }
+
+  /** The checks up to `index` were made long ago, so they do not hash the application again. */
+  replayThrough(index: number): void {
+    this.#replayIndex = index;
   }
 
   apply(entry: LogEntry): KvResult {
@@ -156,9 +177,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#split.hashBeforeEntry !== null;
   }
 
-  /** Includes the work of reads. */
+  /** Includes the work of reads, and of the application. */
   get work(): number {
-    return this.#state.versions.work;
+    return this.#state.versions.work + this.applicationCost.work;
   }
 
   snapshot(): StateSnapshot {
@@ -172,7 +193,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Like {@link snapshot}, but it does not replace the log, and any number may be open. */
   view(content: Content = "whole"): StateSnapshot {
-    return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => undefined, content);
+    return new KvSnapshot(
+      this.#state,
+      this.#application?.saveForBackup() ?? null,
+      () => undefined,
+      content,
+    );
   }
 
   /** A {@link view} without the application's state. */
@@ -482,7 +508,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /**
    * The state hash at an earlier index, which a leader proposes for comparison. Null if there is
-   * none yet.
+   * none yet, or the last check skipped a slow application's hash.
    */
   get lastCheck(): StateCheck | null {
     return this.#lastCheck;
@@ -578,12 +604,19 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return isEqual ? { ...result, isConfirmed: true } : { ...result, difference: own };
   }
 
-  #checkAt(index: number): StateCheck {
+  /** A check of the store alone would clear an alarm about the application, so it is all or nothing. */
+  #checkAt(index: number): StateCheck | null {
     const storeHash = this.#state.digest();
-    const applicationHash = this.applicationHash();
-    if (applicationHash === null) return { index, hashVersion: HASH_VERSION, stateHash: storeHash };
+    const application = this.#application;
+    if (application?.hasHash !== true) {
+      return { index, hashVersion: HASH_VERSION, stateHash: storeHash };
+    }
+    const isDue = this.applicationCost.isHashDue(this.#maintainedAtMs, this.clusterTimeMs);
+    this.#maintainedAtMs = this.clusterTimeMs;
+    const applicationHash = application.hashForCheck(isDue && index > this.#replayIndex);
+    if (applicationHash === null) return null;
     const stateHash = shortHash(storeHash + applicationHash);
-    const ownVersion = (this.#application?.hashVersion ?? 0) << 2;
+    const ownVersion = application.hashVersion << 2;
     return { index, hashVersion: HASH_VERSION | WITH_APPLICATION | ownVersion, stateHash };
   }
 }

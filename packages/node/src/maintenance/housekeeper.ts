@@ -60,6 +60,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   /** The last term in which this node proposed an epoch that was not rejected. */
   #epochTerm = 0;
   #applicationChecksDue = 0;
+  /** The cluster time of the application's last command. */
+  #commandAtMs = 0;
   #appliedIndex = 0;
   #appliedTerm = 0;
   /** What {@link #appliedIndex} was at the last step. */
@@ -116,11 +118,20 @@ export class Housekeeper implements DriverObserver<KvResult> {
     // compares them.
     if (result?.kind === "applicationAnswer" && this.#node.store.comparesApplication) {
       this.#applicationChecksDue = 2;
+      this.#commandAtMs = this.#node.store.clusterTimeMs;
     } else if (result?.kind === "maintained" && this.#applicationChecksDue > 0) {
-      this.#applicationChecksDue -= 1;
+      if (this.#haveMembersHashed()) this.#applicationChecksDue -= 1;
     }
     if (index % SAMPLE_ENTRIES === 0) this.#retention.sample();
     this.#sweep();
+  }
+
+  /** A slow hash runs once in a period, and a slower member's period may be twice as long. */
+  #haveMembersHashed(): boolean {
+    const { lastCheck, clusterTimeMs, applicationCost } = this.#node.store;
+    return (
+      lastCheck !== null && clusterTimeMs >= this.#commandAtMs + 2 * applicationCost.hashPeriodMs
+    );
   }
 
   /**

@@ -13,3 +13,8 @@ export type Steps<Result = void> = Generator<void, Result, void>;
 export function workOfBytes(bytes: number): number {
   return bytes >>> 5;
 }
+
+/** For an application's methods, which can only be timed. In a simulated run they take no time. */
+export function workOfMs(durationMs: number): number {
+  return Math.round((durationMs * TURN_WORK) / 10);
+}

@@ -3,6 +3,7 @@ import type { AnyApplication } from "../kv/application.ts";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
 import { borrowApplication } from "../kv/application-copy.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { TURN_WORK } from "../ports/work.ts";
 import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Chunks, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
@@ -81,7 +82,8 @@ export class CopyWriter {
     const { kept, application, log } = this.#options;
     // The store that the node had as a member.
     collectDropped();
-    const store = new KvStateMachine(application);
+    const store = new KvStateMachine(application, this.#options.clock);
+    store.replayThrough(Infinity);
     const accessChangedAtMs = await this.#applyAll(store, await this.#load(store));
     const accessKnownUntilMs = accessChangedAtMs ?? kept.snapshotTimeMs();
     const header = { ...this.#headerOf(store), accessKnownUntilMs };
@@ -124,6 +126,7 @@ export class CopyWriter {
   ): Promise<number | null> {
     let accessChangedAtMs: number | null = null;
     let pausedAtBytes = this.#workedBytes;
+    let pausedAtWork = store.applicationCost.work;
     for (const entry of entries) {
       if (entry.kind !== "command") continue;
       const { access } = store;
@@ -134,7 +137,11 @@ export class CopyWriter {
         accessChangedAtMs = command.wallClockMs ?? this.#options.wallMs();
       }
       this.#workedBytes += entry.data.length + ENTRY_COST_BYTES;
-      if (this.#workedBytes - pausedAtBytes < SLICE_BYTES) continue;
+      const { work } = store.applicationCost;
+      if (this.#workedBytes - pausedAtBytes < SLICE_BYTES && work - pausedAtWork < TURN_WORK) {
+        continue;
+      }
+      pausedAtWork = work;
       pausedAtBytes = this.#workedBytes;
       await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
       this.#closed.signal.throwIfAborted();

@@ -52,11 +52,10 @@ export function statusOf(node: Parts, measured: Measured): NodeStatus {
   return {
     ...node.identity,
     ...node.telemetry.counters(),
-    uptimeMs: measured.uptimeMs,
+    ...measured,
     revision: store.revision,
     keyCount: store.keyCount,
     clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
-    residentBytes: measured.residentBytes,
     storageBytes: directory.sizeBytes(),
     // After an interrupted finish, the directory is ahead of the store, and cannot go back.
     format: formatOf(hold.isHeld ? directory.requiredLevel : store.level),
@@ -91,7 +90,7 @@ export function statusOf(node: Parts, measured: Measured): NodeStatus {
     replaces: view.origin?.replaces ?? [],
     sessions: store.sessionCount,
     stateHash: store.stateHash(),
-    applicationHash: measured.applicationHash,
+    skippedHashVersion: skippedHashVersion(node, measured),
     differsFrom: node.storeMonitor.differsFrom,
     storeBytes: chargedBytes(store, config.storeLimits),
     storeMaxBytes: config.storeLimits.maxBytes,
@@ -107,6 +106,10 @@ export function statusOf(node: Parts, measured: Measured): NodeStatus {
     aimedFaults: node.faults?.all ?? [],
     security: node.security.status(),
   };
+}
+
+function skippedHashVersion({ store }: Parts, { applicationHash }: Measured): number | null {
+  return applicationHash === null ? store.applicationHashVersion : null;
 }
 
 function memberStatuses({ roster, handshakes }: Parts, view: RaftView): MemberStatus[] {

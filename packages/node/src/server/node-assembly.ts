@@ -254,6 +254,7 @@ export class NodeAssembly implements MemberParts {
       details: { bootId: identity.bootId, lastLogIndex: lastIndex, pid: identity.pid },
     });
     this.roster.connect(this.driver.live, []);
+    this.store.replayThrough(this.driver.view().commitIndex);
     this.driver.start();
     this.disk.begin();
     if (this.participation.exclusion !== null) this.driver.withdraw();

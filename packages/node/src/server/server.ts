@@ -150,7 +150,7 @@ async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<Qu
   dependencies.monitor?.enter({ kind: "loading" });
   dependencies.etcd?.enter({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
-  const store = new KvStateMachine(application);
+  const store = new KvStateMachine(application, clock);
   const state = new StartingState(store, clock, log);
   let isOpen = false;
   try {

@@ -7,6 +7,7 @@ import type {
   WatchRequest,
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { SharedStatus, StreamSink } from "../reports/subscription.ts";
 import { shareStatus, Subscription } from "../reports/subscription.ts";
 import type { AccessControl } from "./access/access-control.ts";
@@ -26,6 +27,7 @@ import { type OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 
 interface Parts extends MemberParts {
   readonly access: AccessControl;
+  readonly budget: MemoryBudget;
   readonly router: RequestRouter;
   readonly forwarder: Forwarder;
   readonly backups: BackupRequests;

@@ -1,5 +1,6 @@
 import type { ClientReply, ClientRequest, KeyRecord, OperationAnswer } from "@quorate/wire";
 import type { Account, Reservation } from "../budget/account.ts";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { RECORD_BYTES } from "../kv/reply-size.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import type { MemberParts } from "./member-parts.ts";
@@ -9,9 +10,12 @@ import { isEssential, traitsOf } from "./request-traits.ts";
 
 /** A smaller reply needs no reservation: it is of the order of what its pending request is charged. */
 const SMALL_BYTES = 2048;
+/** The rate of unexpected replies to commands, while unread ones fill a quarter of the budget. */
+const PACED_BYTES_PER_MS = 32 * 1024;
 
 interface Parts extends MemberParts {
   readonly access: AccessControl;
+  readonly budget: MemoryBudget;
 }
 
 type Reply = (reply: ClientReply) => void;
@@ -96,8 +100,11 @@ export class ReplyRoom {
     const bytes = bytesOf(reply) - room.reservedBytes;
     if (bytes <= SMALL_BYTES) return null;
     const memory = this.#memoryOf(room);
-    const shortfall = memory.tryCharge("pending", bytes, room.isEssential);
+    // Unlike a transaction's reply, a command's cannot be built again for a retry.
+    const isCommand = reply.type === "ApplyReply";
+    const shortfall = memory.tryCharge("pending", bytes, room.isEssential || isCommand);
     if (shortfall === null) {
+      if (isCommand) this.#paceCommands(bytes);
       if (room.own === null) memory.release("pending", bytes);
       return null;
     }
@@ -105,6 +112,14 @@ export class ReplyRoom {
     // A retry in the same session gets the original reply.
     const message = `the request was executed, but for its reply ${shortfall.message}`;
     return { code: shortfall.code, outcome: "unknown", message };
+  }
+
+  /** More commands without a reservation may be in the log, so clients get time to read. */
+  #paceCommands(excessBytes: number): void {
+    const { budget, driver } = this.#node;
+    const { usage, capacityBytes } = budget.users;
+    if (usage.replies < capacityBytes / 4 || excessBytes < PACED_BYTES_PER_MS) return;
+    if (driver.live.role === "leader") driver.delayApplying(excessBytes / PACED_BYTES_PER_MS);
   }
 
   #memoryOf(room: Room): CallerMemory {

@@ -22,7 +22,7 @@ const LEASE_ID_BYTES = 64;
 const UNKNOWN_BYTES = 256 * 1024;
 
 type Condition<Request> = boolean | ((request: Request) => boolean);
-type Store = Pick<KvStateMachine, "replySize" | "leaseCount">;
+type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost">;
 
 /** `Copy` is a parameter of its own, so that the shared rows below fit every request. */
 interface Traits<Request, Copy = Request> {
@@ -60,7 +60,7 @@ interface Traits<Request, Copy = Request> {
   /** A store that has reached its quota refuses it. */
   readonly growsStore: Condition<Request>;
   /** The work of applying it. Null if that is always cheap. */
-  readonly work: ((request: Request, estimate: WorkEstimate) => number) | null;
+  readonly work: ((request: Request, estimate: WorkEstimate, store: Store) => number) | null;
 }
 
 type SharedTraits = Traits<unknown, never>;
@@ -159,6 +159,8 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   Apply: {
     ...CONTROL,
     pendingBytes: withFrame,
+    replyBytes: (_request, store) => store.applicationCost.replyBytes,
+    work: (_request, _estimate, store) => store.applicationCost.commandWork,
     reservesReply: "always",
     addedBytes: ({ command }) => command.length,
   },

@@ -82,3 +82,22 @@ test("--check-config: on a machine that is not listed, it needs the node's name"
   assert.match(unnamed.stderr, /--name with one of far-away/u);
   assert.equal((await check(file, "--name", "far-away")).exitCode, 0);
 });
+
+test("--check-config: finds faults in an application's module without running any of it", async (t) => {
+  const file = writeConfiguration(t);
+  const mark = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(`${file}.ran`)}, "");`;
+  for (const [name, source, expected] of [
+    ["plain.cjs", "module.exports = {};", /is valid/u],
+    ["it's #1.mjs", 'import "./plain.cjs"; export default () => ({});', /is valid/u],
+    ["typed.mts", "export default (): object => ({});", /is valid/u],
+    ["syntax.mjs", "export default {", /failed to load/u],
+    ["import.mjs", 'import "./absent.mjs"; export default {};', /absent\.mjs/u],
+    ["named.mjs", "export const ledger = {};", /no default export/u],
+  ] as const) {
+    const app = join(dirname(file), name);
+    writeFileSync(app, mark + source);
+    const { stdout, stderr } = await check(file, "--app", app);
+    assert.match(stdout + stderr, expected);
+  }
+  assert.ok(!readdirSync(dirname(file)).includes("quorate.json.ran"));
+});

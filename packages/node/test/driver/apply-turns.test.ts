@@ -203,3 +203,20 @@ test("EntryApplier: the history that a large entry must free is freed before the
   const turns = applyAll(applier, machine, entriesOf([SCAN], before.length + 2));
   assert.ok(!machine.isSweepBehind && turns.length > 1, turns.join());
 });
+
+test("an application's commands share a turn only while their time fits in it", () => {
+  const turnsAt = (costMs: number): number => {
+    let nowMs = 0;
+    const apply = (): Uint8Array => {
+      nowMs += costMs;
+      return NO_BYTES;
+    };
+    const machine = new KvStateMachine(
+      { apply, save: () => NO_BYTES, load: () => undefined },
+      { nowMs: () => nowMs },
+    );
+    const commands = times(100, (): KvCommand => ({ kind: "application", command: NO_BYTES }));
+    return applyAll(applierOf(machine), machine, entriesOf([UPGRADE, ...commands])).length;
+  };
+  assert.deepEqual([0.01, 8, 50].map(turnsAt), [1, 50, 100]);
+});

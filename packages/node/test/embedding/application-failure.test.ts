@@ -48,6 +48,7 @@ async function assertFailed(node: Member, method: Method): Promise<void> {
   const error = await node.failed;
   assert.ok(error instanceof ApplicationError);
   assert.deepEqual([error.code, error.cause], [method, BUG]);
+  assert.equal(/at log index [1-9]/u.test(error.message), method === "apply");
   assert.equal(node.failure, error);
   await assert.rejects(node.caughtUp(), error);
   await assert.rejects(node.client.status(node.address, { timeoutMs: 200 }));

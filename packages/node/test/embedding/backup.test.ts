@@ -9,12 +9,6 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { bytes, loadInto } from "../kv/store-under-test.ts";
 import { Counter, EmbeddedMembers, PATIENT, send } from "./embedded-members.ts";
 
-class FailingCounter extends Counter {
-  override save(): Uint8Array {
-    throw new Error("cannot serialize");
-  }
-}
-
 test("saveBackup under writes has every earlier write, the leases and the application", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const nodes = await members.startThree();
@@ -80,14 +74,27 @@ test("saveBackup that is aborted, or cannot write, leaves no file and no backup 
   assert.deepEqual([readdirSync(folder), node.status().lastBackupAtMs], [[], null]);
 });
 
-test("an application that cannot save fails its member, and not the host process", async (t) => {
+test("a save that fails during a backup fails only that backup", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
-  const node = await members.start("a", { counter: new FailingCounter() });
-  await send(node, 1);
-  const controller = new AbortController();
-  const saving = node.client.saveBackup(() => undefined, { ...PATIENT, signal: controller.signal });
-  const refused = assert.rejects(saving, { name: "RequestError" });
-  assert.match((await node.failed).message, /save\(\) threw/u);
-  controller.abort();
-  await refused;
+  const node = await members.start("a");
+  const bug = new Error("cannot serialize ".repeat(1000));
+  const saves = [
+    () => assert.fail(bug),
+    () => "text",
+    () => Promise.reject(bug),
+    () => [bytes("a"), "text"],
+    async function* () {
+      yield bytes("a");
+      await Promise.reject(bug);
+    },
+  ];
+  for (const save of saves) {
+    await send(node, 1);
+    Object.assign(node.counter, { save });
+    const saving = node.client.saveBackup(() => undefined, PATIENT);
+    await assert.rejects(saving, { code: "conflict", message: /application's save\(\)/u });
+  }
+  Reflect.deleteProperty(node.counter, "save");
+  await node.client.saveBackup(() => undefined, PATIENT);
+  assert.deepEqual([node.failure, node.counter.count], [null, saves.length]);
 });

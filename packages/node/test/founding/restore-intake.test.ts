@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { test, type TestContext } from "node:test";
+import { refuseForMemory } from "@quorate/wire/founding";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import { RestoreIntake } from "../../src/founding/restore-intake.ts";
@@ -47,4 +48,12 @@ test("restore: a stop before or during the write of the first state leaves no fi
     assert.equal(stage.state, null);
     assert.deepEqual(readdirSync(directory, { recursive: true }), hasBegun ? ["restoring"] : []);
   }
+});
+
+test("restore: an application's state needs memory twice, and the store's does not", () => {
+  const backup = { sizeBytes: 200 * 2 ** 20, keys: 0 };
+  const withApplication = { ...backup, applicationBytes: backup.sizeBytes };
+  assert.equal(refuseForMemory(backup, 512 * 2 ** 20), null);
+  assert.match(refuseForMemory(withApplication, 512 * 2 ** 20) ?? "", /at least 560 MiB/u);
+  assert.equal(refuseForMemory(withApplication, 560 * 2 ** 20), null);
 });

@@ -40,3 +40,69 @@ test("application: different hashes are a divergence exactly if their versions a
     assert.deepEqual(diverged, [ofLeader]);
   }
 });
+
+/** A member whose hash takes `costMs` of its own clock. */
+function timedMember(costMs: number, salt = "") {
+  const state = { nowMs: 0, hashes: 0, commands: 0 };
+  const application = {
+    apply: () => bytes(String((state.commands += 1))),
+    save: () => bytes(""),
+    load: () => undefined,
+    hash: () => {
+      state.nowMs += costMs;
+      state.hashes += 1;
+      return salt + String(state.commands);
+    },
+  };
+  const store = new StoreUnderTest(new KvStateMachine(application, { nowMs: () => state.nowMs }));
+  store.apply({ kind: "upgrade", level: 2 });
+  return { state, store };
+}
+
+const COMMAND = { kind: "application", command: bytes("") } as const;
+
+test("application: members whose hashes take different times still compare them, within a share of their time", () => {
+  // A member whose hash takes no time computes it at every check, as released versions do.
+  for (const [leaderMs, followerMs] of [
+    [200, 200],
+    [200, 900],
+    [900, 60],
+    [0, 200],
+    [200, 0],
+  ] as const) {
+    for (const salt of ["", "diverged"]) {
+      const [leader, follower] = [timedMember(leaderMs), timedMember(followerMs, salt)];
+      const verdicts: string[] = [];
+      for (let atMs = 0; atMs < 200_000; atMs += 1000) {
+        const check = leader.store.machine.lastCheck;
+        const [, result] = [leader, follower].map(({ state, store }) => {
+          state.nowMs = Math.max(state.nowMs, atMs);
+          store.machine.applicationHash();
+          store.apply(COMMAND, { atMs });
+          return store.apply({ ...MAINTAIN, check }, { atMs });
+        });
+        assert.ok(result?.kind === "maintained");
+        if (result.difference !== null) verdicts.push("diverged");
+        if (result.isConfirmed === true) verdicts.push("");
+      }
+      assert.ok(verdicts.length >= 5 && verdicts.every((verdict) => verdict === salt));
+      assert.ok(follower.state.hashes * followerMs < 20_000);
+    }
+  }
+});
+
+test("application: a restart repeats no hash, and catching up repeats few", () => {
+  const hashesOf = (costMs: number, replayIndex: number): number => {
+    const { state, store } = timedMember(costMs);
+    store.machine.replayThrough(replayIndex);
+    for (let atMs = 0; atMs < 500_000; atMs += 1000) {
+      store.apply(COMMAND, { atMs });
+      store.apply(MAINTAIN, { atMs });
+    }
+    return state.hashes;
+  };
+  assert.deepEqual(
+    [hashesOf(0, 1001), hashesOf(0, 1000), hashesOf(200, 0), hashesOf(10, 0)],
+    [0, 1, 1, 12],
+  );
+});

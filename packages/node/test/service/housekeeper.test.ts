@@ -408,3 +408,26 @@ test("StoreQuota: deleting a few keys of a full store makes room at once", () =>
   for (const key of fill(leader, 8, 1000).slice(0, 3)) leader.do({ kind: "delete", key });
   assert.equal(isFull(leader), false);
 });
+
+test("Housekeeper: has a slow hash of the final state compared, and then writes nothing", () => {
+  const empty = new Uint8Array(0);
+  let hashes = 0;
+  const application = {
+    apply: () => empty,
+    save: () => empty,
+    load: () => undefined,
+    hash: () => String((hashes += 1)),
+  };
+  const store = new KvStateMachine(application, {
+    nowMs: () => leader.clock.nowMs() + 400 * hashes,
+  });
+  const leader: Leader = new Leader(undefined, undefined, store);
+  for (const waitMs of [1500, 30_000]) {
+    leader.do({ kind: "application", command: empty });
+    leader.clock.pass(waitMs);
+  }
+  const last = leader.results.at(-1);
+  assert.deepEqual([hashes, last?.kind === "maintained" && last.isConfirmed], [2, true]);
+  leader.clock.pass(30_000);
+  assert.equal(leader.results.at(-1), last);
+});

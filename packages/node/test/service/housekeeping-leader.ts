@@ -24,18 +24,14 @@ export const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(te
 /** A leader whose proposals are applied at once, and its housekeeper. */
 export class Leader {
   readonly clock = new SimClock();
-  readonly store = new KvStateMachine();
+  readonly store: KvStateMachine;
   readonly results: KvResult[] = [];
   hasRoom = true;
   supportedLevel: StoreLevel = 2;
   anyServesEtcd: boolean | null = false;
   readonly hold = { heldLevel: 0, isHeld: false };
   onApplied: (entry: LogEntry) => void = () => undefined;
-  readonly #clusterClock = new ClusterClock(
-    () => this.clock.nowMs(),
-    this.store,
-    () => null,
-  );
+  readonly #clusterClock: ClusterClock;
   readonly proposer: Proposer;
   housekeeper: Housekeeper;
   readonly #options: ConstructorParameters<typeof Housekeeper>[0];
@@ -44,7 +40,14 @@ export class Leader {
   constructor(
     view: RaftView = viewOf({ role: "leader", origin: { id: "o", founders: [] } }),
     limits: StoreLimits = LIMITS,
+    store: KvStateMachine = new KvStateMachine(),
   ) {
+    this.store = store;
+    this.#clusterClock = new ClusterClock(
+      () => this.clock.nowMs(),
+      store,
+      () => null,
+    );
     this.proposer = new Proposer(
       {
         propose: (data, done) => {

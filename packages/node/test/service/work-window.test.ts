@@ -251,3 +251,15 @@ test("work estimate: common transactions stay far below the limit, whatever else
   const sorts = times(100, () => ({ ...byValue, ...first("v", 40) }));
   assert.ok(workOf(nested(sorts)) > LIMITS.transactionWork.value);
 });
+
+test("WorkWindow: an application's commands wait outside the log only after costly ones", () => {
+  const admittedAfter = (replyBytes: number): number => {
+    const { node } = new Leader();
+    times(20, () => node.store.applicationCost.measureCommand(() => new Uint8Array(replyBytes)));
+    const request = { type: "Apply", requestId: 1, command: new Uint8Array(1) } as const;
+    times(40, () => node.router.handle(request, () => undefined, contextOf()));
+    node.clock.pass(1);
+    return node.proposals.length;
+  };
+  assert.deepEqual([1, MIB].map(admittedAfter), [40, 10]);
+});

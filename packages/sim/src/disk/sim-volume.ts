@@ -99,7 +99,11 @@ class SimStage implements RestoreStage {
     this.#onWritten = onWritten;
   }
 
-  async write(state: FirstState, chunks: Iterable<Uint8Array>): Promise<void> {
+  async write(
+    state: FirstState,
+    chunks: Iterable<Uint8Array>,
+    verify?: () => Promise<void>,
+  ): Promise<void> {
     const { afterSync } = this;
     const pieces: Uint8Array[] = [];
     this.state = null;
@@ -107,6 +111,7 @@ class SimStage implements RestoreStage {
       pieces.push(chunk.slice());
       await afterSync();
     }
+    await verify?.();
     [this.state, this.#pieces] = [state, pieces];
     this.#onWritten();
   }

@@ -4,6 +4,8 @@ const MIB = 1024 * 1024;
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
 const KEY_BYTES = 64;
+/** An application builds its state from the saved bytes, so both exist at once. The node is idle then. */
+const IDLE_BYTES = 160 * MIB;
 
 /**
  * Why a node with this memory limit cannot load the backup, or null if it can. The text completes a
@@ -11,10 +13,14 @@ const KEY_BYTES = 64;
  * that size, because a store above its quota can still be read, and its keys deleted.
  */
 export function refuseForMemory(
-  backup: { readonly sizeBytes: number; readonly keys: number },
+  backup: { readonly sizeBytes: number; readonly keys: number; readonly applicationBytes?: number },
   limitBytes: number | undefined,
 ): string | null {
-  const neededBytes = BASE_BYTES + SIZE_FACTOR * backup.sizeBytes + KEY_BYTES * backup.keys;
+  const { sizeBytes, keys, applicationBytes = 0 } = backup;
+  const loadingBytes =
+    IDLE_BYTES + SIZE_FACTOR * (sizeBytes - applicationBytes) + 2 * applicationBytes;
+  const neededBytes =
+    Math.max(BASE_BYTES + SIZE_FACTOR * sizeBytes, loadingBytes) + KEY_BYTES * keys;
   if (limitBytes === undefined || neededBytes <= limitBytes) return null;
   const [needed, limit] = [Math.ceil(neededBytes / MIB), Math.floor(limitBytes / MIB)];
   return (

@@ -248,5 +248,7 @@ const STATUS = t.map("status", {
   storageLoss: t.defaulted(t.nullable(t.text), null),
   /** With the setting `slow`: how long each Raft message takes to reach this node. */
   messageDelayMs: t.optional(t.integer, 0),
+  /** The application's `hashVersion`, if `applicationHash` is null only because the node has not computed it. */
+  skippedHashVersion: t.defaulted(t.nullable(t.integer), null),
 });
 export const NODE_STATUS: t.Field<NodeStatus> = STATUS;

@@ -1,3 +1,4 @@
+import { hashComparisonKey, hashVersionOf } from "@quorate/wire";
 import type { NodeReport } from "./report-types.ts";
 import { statusOf } from "./node-health.ts";
 
@@ -13,6 +14,9 @@ type Split = readonly (readonly NodeReport[])[];
  */
 export function stateSplits(members: readonly NodeReport[]): Split[] {
   const comparable = Map.groupBy(members, comparisonKey);
+  const isHashSkipped = members.some(
+    (node) => typeof statusOf(node)?.skippedHashVersion === "number",
+  );
   comparable.delete(null);
   const byHash = [...comparable.values()]
     .map((nodes) => [...Map.groupBy(nodes, hashOf).values()])
@@ -23,20 +27,14 @@ export function stateSplits(members: readonly NodeReport[]): Split[] {
       members.filter((node) => !skipsChecks(node, leader)),
     ),
   );
-  const isIdle = comparable.size === 1;
+  const isIdle = comparable.size === 1 && !isHashSkipped;
   return byAlarm.length === 0 || (isIdle && byHash.length > 0) ? byHash : byAlarm;
 }
 
 /** With another `hashVersion`, a member's silence is not agreement, and its alarm is out of date. */
 function skipsChecks(node: NodeReport, leader: NodeReport): boolean {
-  const [own, leaders] = [hashVersionOf(node), hashVersionOf(leader)];
-  return own !== null && leaders !== null && own !== leaders;
-}
-
-/** Null if the node has not answered. */
-function hashVersionOf(node: NodeReport): string | null {
-  const status = statusOf(node);
-  return status === null ? null : (status.applicationHash?.replace(/[^:]*$/u, "") ?? "none");
+  const [own, leaders] = [statusOf(node), statusOf(leader)];
+  return own !== null && leaders !== null && hashVersionOf(own) !== hashVersionOf(leaders);
 }
 
 function alarmsAbout(leader: NodeReport, members: readonly NodeReport[]): Split[] {
@@ -56,16 +54,9 @@ function alarmsAbout(leader: NodeReport, members: readonly NodeReport[]): Split[
   return [[along, against]];
 }
 
-/**
- * Hashes are comparable between nodes with the same key. Null if this node's hash is not
- * comparable.
- */
 function comparisonKey(node: NodeReport): string | null {
   const status = statusOf(node);
-  if (status === null || status.stateHash === "" || node.health === "refused") return null;
-  // Release 0.1, which reports no quota, is excluded from comparisons.
-  if ((status.storeMaxBytes ?? 0) === 0) return null;
-  return `${status.softwareVersion} ${status.lastApplied} ${hashVersionOf(node)}`;
+  return status === null || node.health === "refused" ? null : hashComparisonKey(status);
 }
 
 function isSame(one: NodeReport, other: NodeReport): boolean {

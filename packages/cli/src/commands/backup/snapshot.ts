@@ -188,6 +188,11 @@ async function receive(
     if (before !== progress.endpoint) {
       line.above(() => printer.note(`${before} failed; starting again from ${progress.endpoint}`));
     }
+    if (progress.isDisputed === true && seen.progress?.isDisputed !== true) {
+      const warning =
+        "warning: the members' states differ, and no majority shows which is right, so the backup may lack acknowledged writes: see quorate status";
+      line.above(() => printer.note(warning));
+    }
     seen.progress = progress;
   };
   line.show(() => describeProgress(seen.progress));

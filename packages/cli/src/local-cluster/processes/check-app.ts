@@ -15,7 +15,7 @@ const PLACEHOLDERS = [
 ];
 
 /**
- * Has a daemon load the module of `--app`, before any node is stopped or any data is touched.
+ * Has a daemon check the module of `--app`, before any node is stopped or any data is touched.
  *
  * @throws CommandError `usage`, with `remedies` after the daemon's own.
  */
@@ -24,13 +24,12 @@ export async function checkApp(app: string | undefined, remedies: string[] = [])
   const args = [...daemonProgram(), "--check-config", ...PLACEHOLDERS, `--app=${app}`];
   // The nodes do not run in the user's directory either.
   const options = { cwd: tmpdir(), env: daemonEnvironment(), timeout: TIMEOUT_MS };
-  const [error, stdout, stderr] = await new Promise<[ExecFileException | null, string, string]>(
+  const [error, , stderr] = await new Promise<[ExecFileException | null, string, string]>(
     (resolve) => execFile(process.execPath, args, options, (...ended) => resolve(ended)),
   );
-  // The exit code is not enough: the module itself may have called process.exit.
-  if (error === null && stdout.includes("The configuration is valid.")) return;
-  if (error?.killed === false) throwIfInterrupted(error.signal);
-  const [, problem = `${app} exited or hung while it was loading`, remedy = "run it with node"] =
+  if (error === null) return;
+  if (error.killed === false) throwIfInterrupted(error.signal);
+  const [, problem = `${app} could not be checked`, remedy = "run it with node"] =
     /^ {2}app: (.*)\n {4}try: (.*)$/mu.exec(stderr) ?? [];
   throw new CommandError("usage", problem, {
     why: ["nothing was started, stopped or deleted"],

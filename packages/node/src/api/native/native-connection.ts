@@ -332,7 +332,9 @@ export class NativeConnection implements ConnectionHandlers {
     return (reply) => {
       this.#end(bytes, valueBytes);
       if (type === "LeaseKeepAlive") this.#sendRenewal(reply);
-      else this.#sendReply(type, reply);
+      else if (reply.type === "ApplyReply") {
+        this.#replies.whenFitting(reply.answer?.length ?? 0, () => this.#sendReply(type, reply));
+      } else this.#sendReply(type, reply);
     };
   }
 

@@ -12,6 +12,9 @@ const UNREAD_MAX_BYTES = 64 * 1024;
 /** Large replies stop short of the connection's overflow limit, so that small ones still fit. */
 const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 
+/** With more unread bytes than this, the largest reply might not fit. */
+const KEEP_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
+
 /** A part of a range ends with the first value that takes it over its limit, so no read of keys is larger. */
 const READ_MAX_BYTES: number = 2 * 1024 * 1024;
 /** A smaller reply takes the place of its request in the budget. */
@@ -46,6 +49,8 @@ export class ReplyQueue implements ReplySource {
   readonly #options: ReplyQueueOptions;
   readonly #room: RoomWait;
   #waiting: QueuedReply[] = [];
+  /** See {@link whenFitting}. */
+  readonly #kept = new Set<{ readonly bytes: number; readonly send: () => void }>();
   #sentBytes = 0;
 
   constructor(options: ReplyQueueOptions) {
@@ -77,6 +82,29 @@ export class ReplyQueue implements ReplySource {
       return true;
     }
     return this.#countUnread() + encodeFrame(reply).length <= BACKLOG_MAX_BYTES;
+  }
+
+  /**
+   * For a reply that cannot be built again: calls `send` once any reply {@link fits}. Until then, it
+   * is charged to the memory budget, which holds back further requests.
+   */
+  whenFitting(sizeBytes: number, send: () => void): void {
+    const { connection, memory } = this.#options;
+    const hasRoom = connection.queuedBytes <= KEEP_ABOVE_BYTES;
+    if (memory.account.isClosed || (hasRoom && this.#kept.size === 0)) return send();
+    const bytes = Math.max(sizeBytes, SMALL_BYTES);
+    this.#kept.add({ bytes, send });
+    memory.account.charge("replies", bytes);
+    this.#sendKept();
+  }
+
+  #sendKept(): void {
+    for (const kept of this.#kept) {
+      if (this.#countUnread() > KEEP_ABOVE_BYTES) return;
+      this.#kept.delete(kept);
+      this.#options.memory.account.release("replies", kept.bytes);
+      kept.send();
+    }
   }
 
   /**
@@ -135,10 +163,12 @@ export class ReplyQueue implements ReplySource {
 
   /** Call when the connection has drained. */
   drained(): void {
+    if (this.#kept.size > 0) this.#sendKept();
     if (this.#waiting.length > 0) this.#options.scheduler.add(this);
   }
 
   close(): void {
+    this.#kept.clear();
     this.#room.cancel();
     this.#options.scheduler.remove(this);
     for (const { request } of this.#waiting.splice(0)) this.#options.drop(request, null);

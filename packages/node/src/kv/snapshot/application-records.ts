@@ -1,6 +1,7 @@
 import type { Clock } from "../../ports/clock.ts";
 import type { BlockBuilder } from "../encoding/block-builder.ts";
 import { APPLICATION_RECORD_BYTES, TAG_APPLICATION } from "../encoding/snapshot-format.ts";
+import { ChunkJoiner } from "./chunk-joiner.ts";
 import type { SavedChunks } from "./saved-chunks.ts";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
@@ -56,30 +57,17 @@ function writeRecord(block: BlockBuilder, bytes: Uint8Array): void {
 export class ApplicationReader {
   /** The complete chunks, each in a buffer of its own. The caller may remove them. */
   readonly chunks: Uint8Array[] = [];
-  readonly #parts: Uint8Array[] = [];
+  /** Of all records so far. */
+  sizeBytes = 0;
+  readonly #joiner = new ChunkJoiner();
 
   add(record: Uint8Array): void {
+    this.sizeBytes += record.length;
     if (record.length === 0) this.endChunk();
-    else this.#parts.push(record.slice());
+    else this.#joiner.addCopy(record);
   }
 
   endChunk(): void {
-    if (this.#parts.length > 0) this.chunks.push(joined(this.#parts.splice(0)));
+    if (this.#joiner.sizeBytes > 0) this.chunks.push(this.#joiner.take());
   }
-}
-
-/** Takes ownership of `parts`. Unlike `Buffer.concat`, it never returns a slice of Node's pool. */
-export function joined(parts: readonly Uint8Array[]): Buffer {
-  const sizeBytes = parts.reduce((sum, part) => sum + part.length, 0);
-  const [first] = parts;
-  if (parts.length === 1 && first?.buffer.byteLength === sizeBytes) {
-    return Buffer.from(first.buffer);
-  }
-  const whole = Buffer.alloc(sizeBytes);
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
 }

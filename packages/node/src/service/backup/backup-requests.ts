@@ -8,6 +8,7 @@ import type {
 import { BackupError } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
 import type { Account } from "../../budget/account.ts";
+import { ApplicationError } from "../../kv/application-error.ts";
 import { NO_HISTORY_LIMIT } from "../../kv/state/store-limits.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { AccessControl } from "../access/access-control.ts";
@@ -58,6 +59,9 @@ interface Backup {
   streaming: Streaming | null;
   failure: Refusal | null;
 }
+
+/** Leaves room in an error's message, whatever the application threw. */
+const REASON_MAX_UNITS = 400;
 
 const SLOW_REMEDY = "save it over a faster link, or when there are fewer writes";
 
@@ -177,6 +181,9 @@ export class BackupRequests {
       if (streaming?.stream.isEnded === true) this.#end(backup);
       return { type: "ReadBackupReply", requestId, data, isLast: backup.streaming === null };
     } catch (error) {
+      if (error instanceof ApplicationError) {
+        return this.#drop(backup, "conflict", this.#reportFailedSave(error));
+      }
       if (!(error instanceof BackupError)) throw error;
       const why = `it could not be restored, because ${error.message}; copy the keys with quorate export, and report this as a bug`;
       return this.#drop(backup, "conflict", why);
@@ -261,10 +268,23 @@ export class BackupRequests {
     const bytes = Math.min(bytesToStream(store), account.largestBytes / 2);
     const shortfall = account.tryCharge("backups", bytes);
     const content = omitsHistory === true ? "current" : "whole";
-    return (
-      shortfall ??
-      this.#guard(() => new BackupStream(store, point, content)) ?? { code: "stopping" }
-    );
+    const capture = (): BackupStream | Refusal => {
+      try {
+        return new BackupStream(store, point, content);
+      } catch (error) {
+        if (!(error instanceof ApplicationError)) throw error;
+        return { code: "conflict", message: this.#reportFailedSave(error) };
+      }
+    };
+    return shortfall ?? this.#guard(capture) ?? { code: "stopping" };
+  }
+
+  /** Returns the reason for the client. */
+  #reportFailedSave(error: ApplicationError): string {
+    const text =
+      "the application could not save a backup; the same failure in a snapshot will stop this node";
+    this.#node.log.warn({ err: error }, text);
+    return error.message.slice(0, REASON_MAX_UNITS).toWellFormed();
   }
 
   #dropIfIdle(backup: Backup, streaming: Streaming): void {

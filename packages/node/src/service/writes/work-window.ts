@@ -110,7 +110,7 @@ export class WorkWindow {
     if (work === null) return 0;
     const { store, driver } = this.#node;
     if (driver.live.role !== "leader") return 0;
-    return work(request, estimate ?? store.workEstimate());
+    return work(request, estimate ?? store.workEstimate(), store);
   }
 
   #userOf(caller: Caller): User {

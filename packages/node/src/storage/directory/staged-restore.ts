@@ -46,14 +46,22 @@ export class StagedRestore implements RestoreStage {
     return this.#state;
   }
 
-  /** @throws StorageError `full` or `io`, or the error of `chunks`. */
-  async write(state: FirstState, chunks: Iterable<Uint8Array>): Promise<void> {
+  /** @throws StorageError `full` or `io`, or the error of `chunks` or `verify`. */
+  async write(
+    state: FirstState,
+    chunks: Iterable<Uint8Array>,
+    verify?: () => Promise<void>,
+  ): Promise<void> {
     const folder = join(this.#guard.directory, RESTORE_FOLDER);
     const unfinished = join(folder, UNFINISHED_FILE);
+    let isVerifying = false;
     try {
       this.discard();
       makeDurableFolder(folder);
       await writeSnapshot(unfinished, state, chunks);
+      isVerifying = true;
+      await verify?.();
+      isVerifying = false;
       this.#guard.check();
       fs.renameSync(unfinished, join(folder, nameOf(state)));
       syncFolder(folder);
@@ -61,7 +69,7 @@ export class StagedRestore implements RestoreStage {
     } catch (error) {
       this.#guard.check();
       await fs.promises.rm(unfinished, { force: true }).catch(() => undefined);
-      throw errorCode(error) === null
+      throw isVerifying || errorCode(error) === null
         ? error
         : fromSystemError(folder, "writing the backup's state", error);
     }

@@ -36,7 +36,12 @@ export interface RestoreStage {
    * Replaces the state. It is durable when the promise resolves. Calls must not overlap, and each
    * chunk is valid until the next is asked for.
    */
-  write(state: FirstState, chunks: Iterable<Uint8Array>): Promise<void>;
+  write(
+    state: FirstState,
+    chunks: Iterable<Uint8Array>,
+    /** Runs after the last chunk. If it rejects, nothing is staged. */
+    verify?: () => Promise<void>,
+  ): Promise<void>;
 }
 
 /** The first contents of a member's data directory. */

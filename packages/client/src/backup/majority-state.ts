@@ -1,0 +1,34 @@
+import { hashComparisonKey, hashVersionOf, type NodeStatus } from "@quorate/wire";
+
+/** `disputed`: its state differs from another member's, and no majority shows which is right. */
+export type Standing = "sound" | "disputed" | "outvoted";
+
+/**
+ * Judges a node's state by the statuses of all that answered. Its own alarm is not enough: followers
+ * compare themselves with the leader, so under a diverged leader, the sound ones raise the alarm.
+ */
+export function standingOf(node: NodeStatus, answers: readonly NodeStatus[]): Standing {
+  // One node may have answered at several endpoints.
+  const peers = node.members
+    .flatMap(({ id }) => answers.find(({ nodeId }) => nodeId === id) ?? [])
+    .filter((other) => hashVersionOf(other) === hashVersionOf(node));
+  const hasMajority = (one: NodeStatus): boolean =>
+    peers.filter((other) => !differ(one, other)).length > node.members.length / 2;
+  if (hasMajority(node)) return "sound";
+  const opponents = peers.filter((other) => differ(node, other));
+  if (opponents.some(hasMajority)) return "outvoted";
+  return opponents.length > 0 || hasAlarm(node) ? "disputed" : "sound";
+}
+
+/** An idle cluster runs no checks, so its alarms may be out of date. But its hashes are comparable. */
+function differ(a: NodeStatus, b: NodeStatus): boolean {
+  const key = hashComparisonKey(a);
+  if (key !== null && key === hashComparisonKey(b)) {
+    return a.stateHash !== b.stateHash || a.applicationHash !== b.applicationHash;
+  }
+  return (a.differsFrom ?? null) !== (b.differsFrom ?? null);
+}
+
+function hasAlarm({ differsFrom, members }: NodeStatus): boolean {
+  return members.some(({ id }) => id === differsFrom);
+}

@@ -1,0 +1,61 @@
+/** Up to this size, a second copy costs less than mapping memory. */
+const SMALL_BYTES = 2 * 1024 * 1024;
+const SEGMENT_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Joins parts of unknown total size, without holding them twice. Most wait in resizable buffers, which
+ * return their memory as soon as they are copied, instead of at some later garbage collection.
+ */
+export class ChunkJoiner {
+  sizeBytes = 0;
+  /** The first parts, as they were given. */
+  readonly #head: Uint8Array[] = [];
+  readonly #segments: ArrayBuffer[] = [];
+
+  /** Takes ownership of `part`. */
+  add(part: Uint8Array): void {
+    if (this.sizeBytes < SMALL_BYTES) this.#head.push(part);
+    else this.#append(part);
+    this.sizeBytes += part.length;
+  }
+
+  /** Keeps no reference to `part`. */
+  addCopy(part: Uint8Array): void {
+    this.add(this.sizeBytes < SMALL_BYTES ? new Uint8Array(part) : part);
+  }
+
+  /** Empties the joiner. Unlike `Buffer.concat`, it never returns a slice of Node's pool. */
+  take(): Buffer {
+    const { sizeBytes } = this;
+    const head = this.#head.splice(0);
+    this.sizeBytes = 0;
+    const [first] = head;
+    if (first?.length === sizeBytes && first.buffer.byteLength === sizeBytes) {
+      return Buffer.from(first.buffer);
+    }
+    // Its pages take memory only once they are written.
+    const whole = Buffer.alloc(sizeBytes);
+    let at = 0;
+    for (const part of head) {
+      whole.set(part, at);
+      at += part.length;
+    }
+    for (const segment of this.#segments.splice(0)) {
+      whole.set(new Uint8Array(segment), at);
+      at += segment.byteLength;
+      segment.resize(0);
+    }
+    return whole;
+  }
+
+  #append(part: Uint8Array): void {
+    let segment = this.#segments.at(-1);
+    if (segment === undefined || segment.byteLength + part.length > segment.maxByteLength) {
+      segment = new ArrayBuffer(0, { maxByteLength: Math.max(SEGMENT_BYTES, part.length) });
+      this.#segments.push(segment);
+    }
+    const at = segment.byteLength;
+    segment.resize(at + part.length);
+    new Uint8Array(segment).set(part, at);
+  }
+}

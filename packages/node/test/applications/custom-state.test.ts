@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "./scene.ts";
+
+const STATELESS = { save: () => new Uint8Array(1), load: () => undefined };
+
+test("commands: a burst of replies that exceeds the memory budget loses none", async (scene) => {
+  const reply = new Uint8Array(250_000);
+  const { endpoints } = await scene.cluster({
+    hosts: ["n1"],
+    budgetBytes: 32 * 2 ** 20,
+    applicationOf: () => ({ ...STATELESS, apply: () => reply }),
+  });
+  const { client } = scene.program("user", { endpoints, timeoutMs: 60_000 });
+  // The first burst surprises the node, and for the second it reserves memory.
+  for (let burst = 0; burst < 2; burst++) {
+    const sizes = Array.from({ length: 200 }, async () => (await client.apply("take")).length);
+    assert.deepEqual(
+      new Set(await scene.until(Promise.all(sizes), 60_000)),
+      new Set([reply.length]),
+    );
+  }
+});
+
+test("backup: a diverged member is never the source, and without a majority the caller is told", async (scene) => {
+  let created = 0;
+  const cluster = await scene.cluster({
+    applicationOf: () => {
+      const state = created++ === 0 ? "wrong" : "right";
+      return { ...STATELESS, apply: (command: Uint8Array) => command, hash: () => state };
+    },
+  });
+  const { client } = scene.program("user", { endpoints: cluster.endpoints });
+  const backUp = async (): Promise<{ node: string; isDisputed: boolean }> => {
+    let isDisputed = false;
+    const saving = client.saveBackup(() => undefined, {
+      onProgress: (progress) => (isDisputed ||= progress.isDisputed === true),
+    });
+    return { node: (await scene.until(saving)).header.node, isDisputed };
+  };
+  for (const leader of ["n2", "n1"]) {
+    if (cluster.leader?.id !== leader) await scene.until(client.moveLeader(leader));
+    // Before and after the checks that raise the alarms.
+    for (const waitMs of [0, 3000]) {
+      await scene.until(client.apply("deposit"));
+      await scene.runFor(200 + waitMs);
+      const { node, isDisputed } = await backUp();
+      assert.ok(node !== "n1" && !isDisputed, `from ${node}, under ${leader}`);
+    }
+  }
+  cluster.servers[2]?.crash();
+  assert.ok((await backUp()).isDisputed);
+});
