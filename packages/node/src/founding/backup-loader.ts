@@ -56,8 +56,10 @@ export class BackupLoader {
     this.#decoder.write(chunk);
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
+    // A streaming application frees each chunk as it loads it, and may keep its state on disk.
+    const isStreamed = "loadChunks" in (this.#means.application ?? {});
     // The header does not tell the size of an application's state, but that is the rest of the file.
-    const readBytes = this.#application.sizeBytes;
+    const readBytes = isStreamed ? 0 : this.#application.sizeBytes;
     const applicationBytes = readBytes === 0 ? 0 : readBytes + sizeBytes - this.#receivedBytes;
     // Older commands do not check this, and a reservation does not tell the number of keys.
     const size = { sizeBytes, applicationBytes, keys: this.#decoder.header?.keys ?? 0 };
