@@ -14,7 +14,11 @@ export function standingOf(node: NodeStatus, answers: readonly NodeStatus[]): St
     .filter((other) => hashVersionOf(other) === hashVersionOf(node));
   const hasMajority = (one: NodeStatus): boolean =>
     peers.filter((other) => !differ(one, other)).length > node.members.length / 2;
-  if (hasMajority(node)) return "sound";
+  if (hasMajority(node)) {
+    // Two followers that both differ from the leader may also differ from each other.
+    const equals = peers.filter((other) => isComparable(node, other) && !differ(node, other));
+    return !hasAlarm(node) || equals.length > node.members.length / 2 ? "sound" : "disputed";
+  }
   const opponents = peers.filter((other) => differ(node, other));
   if (opponents.some(hasMajority)) return "outvoted";
   return opponents.length > 0 || hasAlarm(node) ? "disputed" : "sound";
@@ -22,11 +26,15 @@ export function standingOf(node: NodeStatus, answers: readonly NodeStatus[]): St
 
 /** An idle cluster runs no checks, so its alarms may be out of date. But its hashes are comparable. */
 function differ(a: NodeStatus, b: NodeStatus): boolean {
-  const key = hashComparisonKey(a);
-  if (key !== null && key === hashComparisonKey(b)) {
+  if (isComparable(a, b)) {
     return a.stateHash !== b.stateHash || a.applicationHash !== b.applicationHash;
   }
   return (a.differsFrom ?? null) !== (b.differsFrom ?? null);
+}
+
+function isComparable(a: NodeStatus, b: NodeStatus): boolean {
+  const key = hashComparisonKey(a);
+  return key !== null && key === hashComparisonKey(b);
 }
 
 function hasAlarm({ differsFrom, members }: NodeStatus): boolean {

@@ -4,7 +4,7 @@ import { BackupDecoder } from "@quorate/wire/backup";
 import { refuseForMemory } from "@quorate/wire/founding";
 import type { AnyApplication } from "../kv/application.ts";
 import { borrowApplication } from "../kv/application-copy.ts";
-import { HostedApplication } from "../kv/hosted-application.ts";
+import { HostedApplication, loadsChunks } from "../kv/hosted-application.ts";
 import { ApplicationReader } from "../kv/snapshot/application-records.ts";
 import { queueOf } from "../kv/snapshot/saved-chunks.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -57,7 +57,7 @@ export class BackupLoader {
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
     // A streaming application frees each chunk as it loads it, and may keep its state on disk.
-    const isStreamed = "loadChunks" in (this.#means.application ?? {});
+    const isStreamed = loadsChunks(this.#means.application ?? {});
     // The header does not tell the size of an application's state, but that is the rest of the file.
     const readBytes = isStreamed ? 0 : this.#application.sizeBytes;
     const applicationBytes = readBytes === 0 ? 0 : readBytes + sizeBytes - this.#receivedBytes;

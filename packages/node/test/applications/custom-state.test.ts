@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "./scene.ts";
+import { standingOf } from "../../../client/src/backup/majority-state.ts";
 
 const STATELESS = { save: () => new Uint8Array(1), load: () => undefined };
 
@@ -47,6 +48,16 @@ test("backup: a diverged member is never the source, and without a majority the 
       assert.ok(node !== "n1" && !isDisputed, `from ${node}, under ${leader}`);
     }
   }
+  // Under load, the members report different positions, so their hashes cannot be compared.
+  const busy = cluster.servers.map((node, at) => ({
+    ...(node.status() ?? assert.fail()),
+    lastApplied: at,
+    revision: at,
+  }));
+  assert.deepEqual(
+    busy.map((one) => standingOf(one, busy)),
+    ["outvoted", "disputed", "disputed"],
+  );
   cluster.servers[2]?.crash();
   assert.ok((await backUp()).isDisputed);
 });
