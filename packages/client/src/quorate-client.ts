@@ -207,7 +207,7 @@ export class QuorateClient extends KeySpace {
    * stale read. Resolves with null if the application has no answer, or still none after `waitMs`.
    * Fails with `invalid` if the application's `query` throws.
    */
-  query(query: ByteSource, options: QueryOptions = {}): Promise<Uint8Array | null> {
+  query(query: ByteSource, options: OrDefault<QueryOptions> = {}): Promise<Uint8Array | null> {
     return orRejected(() => queryApplication(this.#calls, query, options));
   }
 

@@ -1,14 +1,19 @@
 import { createHash } from "node:crypto";
 import {
   encodeTypedReply,
+  flatten,
   isScalar,
   packData,
   readCallInput,
   readCallName,
+  readReplyStatus,
+  SCREEN_COMMAND,
+  unflatten,
   unpackData,
 } from "@quorate/wire";
 import { type Check, isThenable, reasonOf } from "../recipes/decoder.ts";
 import type { HandlerContext, TypedApplication } from "./application-types.ts";
+import { FailureLog } from "./failure-log.ts";
 import { RefusalError } from "./refusal-error.ts";
 import { StateTransaction } from "./state-transaction.ts";
 
@@ -26,6 +31,13 @@ export interface Declaration {
 
 type State = Record<string, unknown>;
 
+interface CheckedCall {
+  readonly name: string;
+  readonly handler: Handler;
+  readonly input: unknown;
+}
+
+const REJECTION_MAX_BYTES = 65_536;
 const INPUT_MAX_DEPTH = 64;
 const INPUT_MAX_VALUES = 1_000_000;
 const REASON_MAX_UNITS = 1000;
@@ -36,6 +48,9 @@ export class DeclaredApplication implements TypedApplication {
   readonly hashVersion: number;
   readonly #declaration: Declaration;
   readonly #declaredFields: readonly string[];
+  readonly #failures = new FailureLog();
+  /** Fields from a snapshot that only another version declares. They are kept, but not hashed. */
+  #otherFields: readonly string[] = [];
   #state: State;
 
   constructor(declaration: Declaration) {
@@ -43,10 +58,14 @@ export class DeclaredApplication implements TypedApplication {
     this.#declaration = declaration;
     this.#state = unpackData(declaration.initialState) as State;
     this.#declaredFields = Object.keys(this.#state);
+    Object.defineProperty(this, SCREEN_COMMAND, { value: this.#screen.bind(this) });
   }
 
   apply(command: Uint8Array, context?: HandlerContext): Uint8Array {
-    return this.#call("command", command, context ?? { index: 0, timeMs: 0 }) as Uint8Array;
+    if (readReplyStatus(command) !== null) return command;
+    const reply = this.#call("command", command, context ?? { index: 0, timeMs: 0 }) as Uint8Array;
+    if (context !== undefined) this.#failures.note(reply, context);
+    return reply;
   }
 
   query(query: Uint8Array): Uint8Array | null {
@@ -54,12 +73,14 @@ export class DeclaredApplication implements TypedApplication {
   }
 
   save(): Uint8Array {
-    return packData([this.#declaredFields, this.#state], { isChecked: true });
+    const fields = [...this.#declaredFields, ...this.#otherFields];
+    return packData([fields, this.#state], { isChecked: true });
   }
 
   load(bytes: Uint8Array): void {
     const [savedFields, state] = readSnapshot(bytes);
     this.#state = state;
+    this.#otherFields = savedFields.filter((field) => !this.#declaredFields.includes(field));
     if (this.#declaredFields.every((field) => savedFields.includes(field))) return;
     // A member that replays the whole log has this version's new fields, in their declared places.
     const initial = Object.entries(unpackData(this.#declaration.initialState) as State);
@@ -71,12 +92,29 @@ export class DeclaredApplication implements TypedApplication {
   }
 
   hash(): Uint8Array {
+    const originals = new Map<unknown, object>();
+    if (this.#otherFields.length > 0) {
+      const own = Object.entries(this.#state).filter(([key]) => !this.#otherFields.includes(key));
+      originals.set(this.#state, Object.fromEntries(own));
+    }
     return createHash("sha256")
-      .update(packData(this.#state, { isChecked: true }))
+      .update(packData(this.#state, { isChecked: true, originals }))
       .digest();
   }
 
-  #call(kind: "command" | "query", call: Uint8Array, context?: HandlerContext): Uint8Array | null {
+  /**
+   * Replaces an invalid command with its reply, or a later version might accept it in a replay. That still
+   * goes through the log, where a retry's session finds the reply of an earlier leader that applied it.
+   */
+  #screen(command: Uint8Array): Uint8Array {
+    const checked = this.#check("command", command);
+    if ("handler" in checked) return command;
+    if (checked.length <= REJECTION_MAX_BYTES) return checked;
+    return encodeTypedReply("invalid", `the call of "${readCallName(command)}" is not valid`);
+  }
+
+  /** Returns the reply if the name or the argument is invalid. */
+  #check(kind: "command" | "query", call: Uint8Array): CheckedCall | Uint8Array {
     const name = readCallName(call);
     const handler = this.#declaration[kind].get(name);
     if (handler === undefined) {
@@ -86,12 +124,22 @@ export class DeclaredApplication implements TypedApplication {
         `unknown ${kind} "${name}"; the application has [${known}]`,
       );
     }
-    let input: unknown;
     try {
-      input = requireSynchronous("schema", handler.check(limitInput(readCallInput(call, name))));
+      const input = requireSynchronous(
+        "schema",
+        handler.check(limitInput(readCallInput(call, name))),
+      );
+      // The output may share objects with the schema, such as a default.
+      return { name, handler, input: unflatten(flatten(input)) };
     } catch (error) {
       return errorReply("invalid", `the argument of ${name} is not valid`, error);
     }
+  }
+
+  #call(kind: "command" | "query", call: Uint8Array, context?: HandlerContext): Uint8Array | null {
+    const checked = this.#check(kind, call);
+    if (!("handler" in checked)) return checked;
+    const { name, handler, input } = checked;
     const transaction = new StateTransaction(kind);
     try {
       const result = requireSynchronous(

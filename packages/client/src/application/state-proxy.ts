@@ -1,9 +1,11 @@
-import { checkDataKey, notDataError } from "@quorate/wire";
+import { checkDataKey, isScalar, notDataError } from "@quorate/wire";
 
 /** Receives everything that a handler does with the state. */
 export interface StateAccess {
   /** What the handler gets in place of a value of the state. */
   view(value: unknown): unknown;
+  /** The object behind a view. Any other value is returned as it is. */
+  original(value: unknown): unknown;
   set(container: object, key: unknown, value: unknown): void;
   delete(container: object, key: unknown): boolean;
   /** `start` is within the array, or its length. Returns views of the removed items. */
@@ -16,7 +18,8 @@ type Methods = Record<string | symbol, unknown>;
 export function createProxy(target: object, access: StateAccess): object {
   const isCollection = target instanceof Map || target instanceof Set;
   let methods: Methods | undefined;
-  return new Proxy(target, {
+  const shape = isCollection ? target : thawed(target);
+  return new Proxy(shape, {
     get(_, key): unknown {
       if (Object.hasOwn(target, key)) return access.view(Reflect.get(target, key));
       // Objects inherit nothing, or a caller's key such as "constructor" would lead out of the state.
@@ -31,7 +34,7 @@ export function createProxy(target: object, access: StateAccess): object {
     has: (_, key) =>
       isCollection || Array.isArray(target) ? key in target : Object.hasOwn(target, key),
     getOwnPropertyDescriptor(_, key) {
-      const property = Reflect.getOwnPropertyDescriptor(target, key);
+      const property = Reflect.getOwnPropertyDescriptor(shape, key);
       return property === undefined
         ? undefined
         : { ...property, value: access.view(property.value) };
@@ -54,6 +57,12 @@ export function createProxy(target: object, access: StateAccess): object {
   });
 }
 
+/** A proxy of a frozen object would have to return the very objects inside it. */
+function thawed(target: object): object {
+  if (!Object.isFrozen(target)) return target;
+  return Array.isArray(target) ? target.slice() : { ...target };
+}
+
 function refuseReflection(): never {
   throw notDataError("a frozen object, a property descriptor or a prototype");
 }
@@ -73,7 +82,17 @@ function arrayMethods(array: unknown[], access: StateAccess): Methods {
     access.splice(array, start, 0, items);
     return array.length;
   };
+  // A handler may search for its own object, which it reads back as a view.
+  const search =
+    (method: "includes" | "indexOf" | "lastIndexOf") =>
+    (item: unknown, ...from: [number?]) => {
+      const items = isScalar(item) ? array : array.map((one) => access.original(one));
+      return items[method](access.original(item), ...from);
+    };
   return {
+    includes: search("includes"),
+    indexOf: search("indexOf"),
+    lastIndexOf: search("lastIndexOf"),
     push: (...items: unknown[]) => insert(array.length, items),
     unshift: (...items: unknown[]) => insert(0, items),
     pop: () => access.splice(array, Math.max(0, array.length - 1), 1, [])[0],

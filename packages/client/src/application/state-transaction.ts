@@ -1,4 +1,4 @@
-import { flatten, isScalar, unflatten } from "@quorate/wire";
+import { dataKind, flatten, isScalar, unflatten } from "@quorate/wire";
 import { createProxy, type StateAccess } from "./state-proxy.ts";
 import { asEntries, UndoLog } from "./undo-log.ts";
 
@@ -18,6 +18,8 @@ export class StateTransaction implements StateAccess {
   readonly #writtenKeys: [container: object, key: unknown][] = [];
   readonly #writtenRanges = new Map<unknown[], [start: number, end: number]>();
   readonly #undo = new UndoLog();
+  /** Changes to foreign objects are undone even after a commit: one may be a constant of the module. */
+  readonly #foreignUndos: UndoLog[] = [];
   #mode: "command" | "query" | "closed";
 
   constructor(mode: "command" | "query") {
@@ -25,7 +27,8 @@ export class StateTransaction implements StateAccess {
   }
 
   view(value: unknown): unknown {
-    if (isScalar(value) || this.#foreign.has(value)) return value;
+    if (isScalar(value)) return value;
+    if (this.#foreign.has(value)) return this.#viewForeign(value);
     let view = this.#views.get(value);
     if (view === undefined) {
       // Native code does not accept a proxy for a date or for bytes.
@@ -38,9 +41,13 @@ export class StateTransaction implements StateAccess {
     return view;
   }
 
+  original(value: unknown): unknown {
+    return this.originals.get(value) ?? value;
+  }
+
   set(container: object, key: unknown, value: unknown): void {
     this.#writer().set(container, key, this.#unwrap(value));
-    if (this.#foreign.has(value)) this.#writtenKeys.push([container, key]);
+    if (this.#foreign.has(this.original(value))) this.#writtenKeys.push([container, key]);
   }
 
   delete(container: object, key: unknown): boolean {
@@ -75,6 +82,7 @@ export class StateTransaction implements StateAccess {
   rollBack(): void {
     this.#mode = "closed";
     this.#undo.rollBack();
+    this.#restoreForeign();
   }
 
   /** Replaces the handler's own objects with copies. @throws TypeError, and can then be rolled back. */
@@ -97,11 +105,52 @@ export class StateTransaction implements StateAccess {
     // One copy of them all, so that an object in two places remains one object.
     const cells = flatten([...written.values()], {
       originals: this.originals,
-      keepsOriginals: true,
+      keepsOriginal: (original) => !this.#foreign.has(original),
     });
     const copies = unflatten(cells) as Map<unknown, unknown>[];
     for (const [at, container] of [...written.keys()].entries()) {
       for (const [key, copy] of copies[at] ?? []) asEntries(container).set(key, copy);
+    }
+    this.#restoreForeign();
+  }
+
+  #viewForeign(value: unknown): unknown {
+    if (typeof value !== "object" || value === null || this.originals.has(value)) return value;
+    if (dataKind(value) === null) return value;
+    const known = this.#views.get(value);
+    if (known !== undefined) return known;
+    const undo = new UndoLog();
+    this.#foreignUndos.push(undo);
+    this.#foreign.add(value);
+    const view = isLeaf(value) ? value : createProxy(value, this.#foreignAccess(undo));
+    this.#views.set(value, view);
+    // A date or bytes are changed directly, so their contents are recorded now.
+    if (isLeaf(value)) undo.overwrite(value, value);
+    else this.originals.set(view, value);
+    return view;
+  }
+
+  /** Stores views as they are, because the handler can also read its own object directly. */
+  #foreignAccess(undo: UndoLog): StateAccess {
+    return {
+      view: (value) => this.#viewForeign(value),
+      original: (value) => this.original(value),
+      set: (...change) => this.#writer(undo).set(...change),
+      delete: (...change) => this.#writer(undo).delete(...change),
+      splice: (...change) =>
+        this.#writer(undo)
+          .splice(...change)
+          .map((item) => this.#viewForeign(item)),
+    };
+  }
+
+  #restoreForeign(): void {
+    for (const undo of this.#foreignUndos.toReversed()) {
+      try {
+        undo.rollBack();
+      } catch {
+        // The object is frozen. The state no longer refers to it.
+      }
     }
   }
 
@@ -111,8 +160,8 @@ export class StateTransaction implements StateAccess {
     return original ?? value;
   }
 
-  #writer(): UndoLog {
-    if (this.#mode === "command") return this.#undo;
+  #writer(undo = this.#undo): UndoLog {
+    if (this.#mode === "command") return undo;
     const who = this.#mode === "query" ? "a query" : "a handler that has returned";
     throw new TypeError(`${who} must not change the state`);
   }

@@ -1,6 +1,7 @@
 import { type ByteSource, valueArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PassedOptions, REQUEST_OPTIONS, timeoutOf } from "../arguments/options-argument.ts";
+import type { OrDefault } from "../arguments/or-default.ts";
 import type { CallRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { GetOptions } from "../connection/client-options.ts";
@@ -23,7 +24,7 @@ const HOLD_MAX_MS = 30_000;
 export async function queryApplication(
   calls: ClientCalls,
   query: ByteSource,
-  options: QueryOptions,
+  options: OrDefault<QueryOptions>,
 ): Promise<Uint8Array | null> {
   const { nodes, platform } = calls.context;
   const bytes = valueArgument(query, "query");

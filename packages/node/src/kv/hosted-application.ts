@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
 import { inspect, types } from "node:util";
+import { SCREEN_COMMAND } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { Chunks } from "../ports/state-machine.ts";
 import { TimeSlice } from "../ports/time-slice.ts";
@@ -70,6 +71,14 @@ export class HostedApplication {
       const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command), ...rest));
       return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
     });
+  }
+
+  /** What to propose for a command. It does not read the state, so a load may be under way. */
+  screen(command: Uint8Array): Uint8Array {
+    const application = this.#application as {
+      [SCREEN_COMMAND]?: (call: Uint8Array) => Uint8Array;
+    };
+    return application[SCREEN_COMMAND]?.(command) ?? command;
   }
 
   /** Captures the state. The caller must release the result. */

@@ -114,6 +114,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application !== null;
   }
 
+  screenCommand(command: Uint8Array): Uint8Array {
+    return this.#application?.screen(command) ?? command;
+  }
+
   /** Read access to the application. Null if there is none, or while its state is half loaded. */
   get queryable(): Pick<HostedApplication, "query" | "changeCount"> | null {
     return this.#isLoading ? null : this.#application;

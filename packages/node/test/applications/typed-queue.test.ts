@@ -74,7 +74,31 @@ test("typed queue: a refusal and bad input fail only their caller, and the log s
     [
       "apply add { job: 7 } applied",
       "apply add { job: 7 } refused",
-      "apply add { job: '8' } refused",
+      "apply (invalid call) refused",
     ],
   );
+});
+
+test("typed queue: failed calls show their caller, and accept null options", async (scene) => {
+  const cluster = await scene.cluster({ applicationOf: jobQueue });
+  const { client } = scene.program("producer", { endpoints: cluster.endpoints });
+  const queue = client.application();
+  const options = { timeoutMs: null, signal: undefined };
+  const calls = [
+    () => queue.apply("absent", undefined, options),
+    () => queue.query("absent", undefined, { ...options, waitMs: null }),
+  ];
+  const check = async (message: RegExp) => {
+    for (const call of calls) {
+      const namedCaller = async () => void (await call());
+      await assert.rejects(scene.until(namedCaller(), 60_000), { message, stack: /namedCaller/u });
+    }
+  };
+  await check(/unknown/u);
+  for (let crashed = 0; crashed < 2; crashed += 1) {
+    assert.ok(await scene.runUntil(() => cluster.leader !== null, 10_000));
+    cluster.leader?.crash(false);
+  }
+  calls.push(() => client.query("next", { ...options, waitMs: null, consistency: null }));
+  await check(/leader|time/u);
 });

@@ -6,6 +6,7 @@ import {
   packData,
   readReplyStatus,
   readReplyValue,
+  SCREEN_COMMAND,
   unpackData,
 } from "@quorate/wire";
 import fc from "fast-check";
@@ -204,4 +205,86 @@ test("typed calls: bad names, bytes, input and asynchronous code get a reply and
   assert.throws(() => definition.command("add", () => 1), /twice/u);
   assert.throws(() => definition.command("a b", () => 1), /needs a name/u);
   assert.throws(() => definition.query("a", async () => await Promise.resolve(1)), /synchronous/u);
+});
+
+test("typed calls: one that the leader rejected stays rejected when a later version replays it", () => {
+  const base = defineApplication({ n: 0 });
+  const old = base.command("add", z.number().max(5), (state, n) => (state.n += n))();
+  const next = base
+    .command("add", z.number(), (state, n) => (state.n += n))
+    .command("reset", (state) => (state.n = 0))();
+  const screen = Reflect.get(old, SCREEN_COMMAND) as (call: Uint8Array) => Uint8Array;
+  const log = ["add 1", "add 9", "reset"].map((call) => screen(Buffer.from(call)));
+  for (const member of [old, next]) {
+    assert.deepEqual(
+      log.map((entry) => decode(member.apply(entry))[0]),
+      ["ok", "invalid", "invalid"],
+    );
+  }
+  assert.deepEqual(next.hash(), old.hash());
+});
+
+test("typed calls: a handler that changes its argument leaves the schema's default alone", () => {
+  const schema = z.object({ log: z.array(z.number()) }).default({ log: [] });
+  const application = defineApplication({}).command("add", schema, (_, { log }) => log.push(1))();
+  application.apply(Buffer.from("add"));
+  assert.deepEqual(decode(application.apply(Buffer.from("add"))), ["ok", 1]);
+});
+
+test("typed state: a constant that is stored and changed through the state keeps its value", () => {
+  for (const constant of [createState(), Object.freeze(createState())]) {
+    const { run } = createMember({ all: [] as (typeof constant)[] });
+    for (const change of CHANGES) {
+      const [status, value] = run(({ all }) => {
+        all.unshift(constant);
+        change(all[0] ?? assert.fail(), 1);
+        return all.indexOf(constant);
+      });
+      assert.match(`${status} ${String(value)}`, /^ok 0|read only/u);
+      assert.deepEqual(packData(constant), packData(createState()));
+    }
+  }
+});
+
+test("typed state: __proto__ and constructor are ordinary keys of an object from the same command", () => {
+  const { run } = createMember({ user: {} as Record<string, { n?: number }> });
+  for (const key of ["__proto__", "constructor"]) {
+    run((state) => {
+      state.user = {};
+      (state.user[key] ??= {}).n = 1;
+    });
+    assert.deepEqual(
+      run(({ user }) => Object.entries(user)),
+      ["ok", [[key, { n: 1 }]]],
+    );
+  }
+});
+
+test("typed state: an old version passes on a new version's field without hashing it", () => {
+  const [old, next] = [defineApplication({ a: 1 }), createMember({ added: 0, a: 1 })];
+  next.run((state) => state.added++);
+  let snapshot = next.application.save();
+  for (const member of [old(), old()]) {
+    member.load(snapshot);
+    assert.deepEqual(member.hash(), old().hash());
+    snapshot = member.save();
+  }
+  next.application.load(snapshot);
+  assert.deepEqual(
+    next.run(({ added }) => added),
+    ["ok", 1],
+  );
+});
+
+test("typed calls: exceptions are logged with their index, 20 a minute, and refusals are not", (t) => {
+  const lines: string[] = [];
+  t.mock.method(console, "error", (line: string) => lines.push(line));
+  const application = defineApplication({}).command("run", (_state, _input, { index }) => {
+    throw index === 0 ? new RefusalError("no") : new Error("bug");
+  })();
+  for (let index = 0; index <= 60; index += 1) {
+    application.apply(Buffer.from("run"), { index, timeMs: index * 1000 });
+  }
+  assert.equal(lines.length, 21);
+  assert.match(lines.join(), /^application: log index 1: .*bug.*no more.*index 60/u);
 });

@@ -222,7 +222,7 @@ export class WriteRequests {
       case "LeaseRevoke":
         return commandOfChange(request);
       case "Apply":
-        return { kind: "application", command: request.command };
+        return { kind: "application", command: this.#node.store.screenCommand(request.command) };
       case "OpenSession": {
         const { sessionTtlMs: ttlMs = SESSION_TTL_DEFAULT_MS, store, random } = this.#node;
         return {

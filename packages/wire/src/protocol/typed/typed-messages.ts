@@ -1,6 +1,7 @@
 /**
  * The bytes of a typed application. A call is a name, and then nothing, a space and JSON, or the mark and
- * a packed value. A reply is the mark, a status and a packed value.
+ * a packed value. A reply is the mark, a status and a packed value. In the log, a command that the
+ * leader rejected is replaced by its reply.
  */
 import { inspect } from "node:util";
 import { unpackFields } from "../codec/body-reader.ts";
@@ -14,6 +15,9 @@ const STATUSES = ["ok", "refused", "invalid", "failed"] as const;
 const NAME = /^[\w.:/-]{1,64}/u;
 const FRAME_CELLS = 1024;
 const DESCRIBED_MAX_BYTES = 4096;
+
+/** The key of a typed application's method that returns what to log for a command. No other application has it. */
+export const SCREEN_COMMAND: unique symbol = Symbol.for("quorate.screenCommand");
 
 /** With `refused`, the value is the refusal's name and message. With the last two, it is a message. */
 export type TypedStatus = (typeof STATUSES)[number];
@@ -69,6 +73,7 @@ export function readCallInput(call: Uint8Array, name: string): unknown {
 
 /** One line for a call with a packed value. Null for any other bytes. */
 export function describeTypedCall(call: Uint8Array): string | null {
+  if (readReplyStatus(call) !== null) return "(invalid call)";
   const name = readCallName(call);
   if (!isMarked(call.subarray(name.length))) return null;
   if (call.length > DESCRIBED_MAX_BYTES) return `${name} (${call.length} bytes)`;

@@ -30,8 +30,8 @@ export type DataKind = (typeof KINDS)[number];
 export interface FlattenOptions {
   /** Maps stand-ins, such as proxies, to the objects that they stand for. */
   readonly originals?: ReadonlyMap<unknown, object>;
-  /** Refers to those objects instead of copying them. Such cells cannot be encoded. */
-  readonly keepsOriginals?: boolean;
+  /** Which of those objects to refer to instead of copying. Such cells cannot be encoded. */
+  readonly keepsOriginal?: (original: object) => boolean;
   /** Skips the search for getters and hidden properties, in a value that has passed it before. */
   readonly isChecked?: boolean;
 }
@@ -92,7 +92,7 @@ export function flatten(root: unknown, options: FlattenOptions = {}): unknown[] 
     if (isScalar(given)) return scalarCell(given);
     if (typeof given !== "object") throw notDataError(`a ${typeof given}`, key);
     const original = options.originals?.get(given);
-    if (original !== undefined && options.keepsOriginals === true) return () => original;
+    if (original !== undefined && options.keepsOriginal?.(original) === true) return () => original;
     const value = original ?? (given as object);
     const id = ids.get(value);
     if (id !== undefined) return tagged("reference", id);

@@ -1,0 +1,24 @@
+import { readReplyStatus, readReplyValue } from "@quorate/wire";
+import type { HandlerContext } from "./application-types.ts";
+
+const LINES_PER_MINUTE = 20;
+
+/** Reports commands that failed without a refusal. Other members may have applied them, and only the leader's reply is seen. */
+export class FailureLog {
+  #minute = 0;
+  #count = 0;
+
+  note(reply: Uint8Array, { index, timeMs }: HandlerContext): void {
+    const status = readReplyStatus(reply);
+    if (status === "ok" || status === "refused") return;
+    // By the log's time, so that members report the same entries and their lines can be compared.
+    const minute = Math.floor(timeMs / 60_000);
+    this.#count = minute === this.#minute ? this.#count + 1 : 1;
+    this.#minute = minute;
+    if (this.#count > LINES_PER_MINUTE) return;
+    const rest = this.#count === LINES_PER_MINUTE ? " (no more are logged for this minute)" : "";
+    console.error(
+      `application: log index ${index}: ${JSON.stringify(readReplyValue(reply))}${rest}`,
+    );
+  }
+}
