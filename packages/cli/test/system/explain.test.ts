@@ -33,5 +33,5 @@ test("dash --explain and the report give the steps of a recorded failover", asyn
   assert.match(stderr, /contains no traces/u);
 
   await quorate.succeed("report", page, "--from", file);
-  assert.match(readFileSync(page, "utf8"), /<title>n1 wins term 2<[^]*✓ vote[^]*<title>A write/u);
+  assert.match(readFileSync(page, "utf8"), /<title>n1 wins term 2<[^]*>vote<[^]*<title>A write/u);
 });

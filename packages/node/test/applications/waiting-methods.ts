@@ -193,6 +193,11 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "Registration.deregister": on("request", registration, (r, o) => r.deregister(o)),
 
   "QuorateClient.apply": admin((c, o) => c.apply("command", o)),
+  "QuorateClient.query": request((c, o) => c.query("query", o), { isRefused: true }),
+  "ApplicationClient.apply": admin((c, o) => c.application().apply("command", null, o)),
+  "ApplicationClient.query": request((c, o) => c.application().query("query", null, o), {
+    isRefused: true,
+  }),
   "QuorateClient.compact": request((c, o) => c.compact(2 ** 40, o), { isRefused: true }),
   "QuorateClient.leases": request((c, o) => c.leases(o)),
   "QuorateClient.saveBackup": request((c, o) => c.saveBackup(() => undefined, o)),

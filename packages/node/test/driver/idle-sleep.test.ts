@@ -116,13 +116,15 @@ test("an idle leader wakes once per heartbeat, and no timer of a follower fires"
 
 test("a trace has every tick of an idle node, and gives the time only of a tick that was on time", () => {
   const traces: NodeTrace[] = [];
-  const trio: Trio = new Trio((...given) => {
+  let nodes: Trio["nodes"] | undefined = undefined;
+  const trio = new Trio((...given) => {
     const { nodeId } = given[0];
-    const wallMs = (): number => trio.nodes.get(nodeId)?.process.nowMs() ?? 0;
+    const wallMs = (): number => nodes?.get(nodeId)?.process.nowMs() ?? 0;
     const trace = new NodeTrace({ nodeId, bootId: "b", wallMs });
     traces.push(trace);
     return trace.createCore(...given);
   });
+  nodes = trio.nodes;
   trio.runFor(2000);
   for (const trace of traces) {
     const { rows } = JSON.parse(Buffer.from(trace.whole()).toString()) as TraceLine;

@@ -120,7 +120,10 @@ test("hold: a feature of the held format names the command that finishes the upg
     /quorate finish-upgrade/u,
   );
   const long = { success: Array.from({ length: 200 }, (_, at) => op.put(`long/${at}`, "")) };
-  assert.match(await refusalOf(site, (client) => client.txn(long)), /raise --max.*finish-upgrade/u);
+  assert.match(
+    await refusalOf(site, (client) => client.txn(long)),
+    /raise the setting max-txn-ops.*finish-upgrade/u,
+  );
   const later = new Date(2 ** 42);
   assert.match(await refusalOf(site, (client) => client.revisionAt(later)), /finish the upgrade/u);
   await site.request((client) => client.finishUpgrade());
