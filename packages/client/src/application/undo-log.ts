@@ -43,12 +43,15 @@ export class UndoLog {
     if (!entries.has(key)) return false;
     const ranks = rankKeys(container);
     const [old, rank = 0] = [entries.get(key), ranks.get(key)];
+    entries.delete(key);
+    if (entries.has(key)) {
+      throw new TypeError(`cannot delete the read only property ${String(key)}`);
+    }
     this.#steps.push(() => {
       entries.set(key, old);
       ranks.set(key, rank);
       this.#disordered.add(container);
     });
-    entries.delete(key);
     ranks.delete(key);
     return true;
   }

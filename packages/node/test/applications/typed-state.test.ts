@@ -288,3 +288,12 @@ test("typed calls: exceptions are logged with their index, 20 a minute, and refu
   assert.equal(lines.length, 21);
   assert.match(lines.join(), /^application: log index 1: .*bug.*no more.*index 60/u);
 });
+
+test("typed state: deleting a property of a frozen constant fails the command", () => {
+  const { run } = createMember({ stored: {} as { n?: number } });
+  const [, reason] = run((state) => {
+    state.stored = Object.freeze({ n: 1 });
+    delete state.stored.n;
+  });
+  assert.match(String(reason), /read only/u);
+});
