@@ -7,7 +7,8 @@ import { firstBrokenSeed } from "./mutant-runs.ts";
 const VIOLATIONS = {
   "etcd-write-is-retried-without-a-session": "Exactly Once",
   "etcd-write-in-doubt-moves-to-a-new-session": "Exactly Once",
-  "etcd-retry-takes-a-new-serial": "Exactly Once",
+  // Each retry also abandons a slot, and the seed decides which of the two shows first.
+  "etcd-retry-takes-a-new-serial": "(Exactly Once|Nothing Leaks)",
   "etcd-write-in-doubt-gets-a-definite-error": "Honest Outcomes",
   "etcd-follower-reads-behind-its-own-replies": "Fresh Reads",
   "etcd-failed-write-keeps-its-slot": "Nothing Leaks",
