@@ -30,7 +30,7 @@ export interface VolumeSpace {
 export interface Volume {
   /** Yields null if no file system reports its size. */
   measure(done: (space: VolumeSpace | null) => void): void;
-  /** Begins to free the log's unused pages, a lost snapshot, and a partial one that nobody is sending. */
+  /** Begins to free the log's unused pages, old and lost snapshots, and a partial one that nobody is sending. */
   reclaim(): void;
   /** Begins to create or delete a file of {@link RESERVE_BYTES} on each, unless that is under way or done. */
   setReserve(isHeld: boolean): void;
@@ -70,6 +70,7 @@ export class DataVolume implements Volume {
   reclaim(): void {
     this.#snapshots.dropIdlePart();
     this.#snapshots.releaseLost();
+    this.#disk.freeRemovedNow();
     this.#shrinkLog();
   }
 

@@ -10,14 +10,10 @@ import { DirectoryGuard } from "../failures/directory-guard.ts";
 import { shortageOf } from "../failures/shortage.ts";
 import type { Shortage } from "../failures/shortage.ts";
 import { errorCode, fromSystemError, isOutOfSpace } from "../failures/storage-error.ts";
+import { shrinkDeletedFile } from "./shrink-file.ts";
 
 /** Retry interval for an operation that ran out of disk space, file descriptors or memory. */
 const SHORTAGE_RETRY_MS = 500;
-
-/** Freeing a file larger than this can delay the log's syncs. */
-const LARGE_FILE_BYTES = 4 * 1024 * 1024;
-/** Finishing a snapshot also triggers garbage collection. This delay keeps the two pauses apart. */
-const FREEING_DELAY_MS = 500;
 
 /**
  * File operations and error handling for a snapshot folder. An operation waits and retries if a
@@ -29,6 +25,7 @@ export class SnapshotDisk {
   readonly #onFailure: (error: Error) => void;
   readonly #guard: DirectoryGuard;
   readonly #stop: AbortController = new AbortController();
+  #shrinking: AbortController = new AbortController();
   /** The open files, and the bytes of content in each. */
   readonly #handles: Map<FileHandle, number> = new Map();
   readonly #inFlight: Set<Promise<unknown>> = new Set();
@@ -60,6 +57,7 @@ export class SnapshotDisk {
   /** Suppresses all further callbacks. Operations in flight continue. */
   stop(): void {
     this.#stop.abort();
+    this.#shrinking.abort();
   }
 
   /** Stops, waits for the operations in flight, and closes every file. */
@@ -89,19 +87,21 @@ export class SnapshotDisk {
     if (this.#handles.has(handle)) await handle.close().finally(() => this.#handles.delete(handle));
   }
 
-  /**
-   * Like {@link release}, for a file that was unlinked. Truncating it would free its blocks more
-   * gradually, but another process, such as a backup, may still be reading it.
-   */
+  /** Like {@link release}, for a file that was unlinked. Frees a large one gradually. */
   async releaseRemoved(handle: FileHandle): Promise<void> {
     try {
-      const { size } = await handle.stat();
-      const { signal } = this.#stop;
-      if (size > LARGE_FILE_BYTES) await delay(FREEING_DELAY_MS, undefined, { signal });
+      const sizes = shrinkDeletedFile(handle, this.folder, this.#shrinking.signal);
+      for await (const bytes of sizes) this.noteSize(handle, bytes);
     } catch {
-      // The storage is stopping, so the delay no longer matters.
+      // Nothing relies on the file, and closing it frees the rest.
     }
     await this.release(handle);
+  }
+
+  /** Frees the rest of the files in {@link releaseRemoved} at once, because their space is needed. */
+  freeRemovedNow(): void {
+    this.#shrinking.abort();
+    if (!this.isStopped) this.#shrinking = new AbortController();
   }
 
   path(name: string): string {
@@ -139,6 +139,8 @@ export class SnapshotDisk {
    * whose target is gone, waits until an operator brings that back.
    */
   async create(path: string, waitsForFolder = false): Promise<FileHandle> {
+    // Otherwise old snapshots would pile up under a heavy load.
+    this.freeRemovedNow();
     for (let isRetry = false; ; isRetry = true) {
       try {
         return await this.#createOnce(path);

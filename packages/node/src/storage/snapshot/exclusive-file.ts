@@ -1,0 +1,47 @@
+/* From fcntl.h and signal.h, for Linux on x64 and arm64. */
+const F_SETSIG = 10;
+const F_SETLEASE = 1024;
+const F_WRLCK = 1;
+const F_UNLCK = 2;
+const SIGURG = 23;
+
+type Fcntl = (descriptor: number, command: number, argument: number) => number;
+
+interface Libc {
+  readonly functions: { readonly fcntl: Fcntl };
+}
+
+let libc: Libc | null | undefined;
+
+/**
+ * Whether `descriptor` is the only open one of its file, among all processes, users and containers.
+ * Linux grants a write lease only then (fcntl(2)). Returns false where that cannot be found out.
+ */
+export function isOnlyDescriptor(descriptor: number): boolean {
+  if (libc === undefined) libc = loadLibc();
+  if (libc === null) return false;
+  const { fcntl } = libc.functions;
+  // An open during the lease would send SIGIO, which ends the process. SIGURG is ignored.
+  return (
+    fcntl(descriptor, F_SETSIG, SIGURG) === 0 &&
+    fcntl(descriptor, F_SETLEASE, F_WRLCK) === 0 &&
+    fcntl(descriptor, F_SETLEASE, F_UNLCK) === 0
+  );
+}
+
+/** Null on a Node.js without `node:ffi`, or one that forbids it. */
+function loadLibc(): Libc | null {
+  if (process.platform !== "linux" || !["x64", "arm64"].includes(process.arch)) return null;
+  // The module warns that it is experimental, which would put a line of text into the JSON log.
+  const emitWarning: unknown = Reflect.get(process, "emitWarning");
+  try {
+    process.emitWarning = () => undefined;
+    return process.getBuiltinModule("node:ffi").dlopen(null, {
+      fcntl: { arguments: ["int32", "int32", "int32"], return: "int32" },
+    });
+  } catch {
+    return null;
+  } finally {
+    Reflect.set(process, "emitWarning", emitWarning);
+  }
+}

@@ -1,0 +1,46 @@
+import { type FileHandle, statfs } from "node:fs/promises";
+import { setTimeout as delay } from "node:timers/promises";
+
+import { isOnlyDescriptor } from "./exclusive-file.ts";
+
+/** Freeing more than this at once can delay the log's syncs. */
+const STEP_BYTES = 4 * 1024 * 1024;
+const STEP_PAUSE_MS = 50;
+/** Finishing a snapshot also triggers garbage collection. This delay keeps the two pauses apart. */
+const FIRST_PAUSE_MS = 500;
+
+/**
+ * ext4, XFS and tmpfs, as statfs(2) names them. A network or overlay file system may have readers
+ * that a lease does not reveal, and a copy-on-write one needs space to truncate.
+ */
+export const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([0xef53, 0x58465342, 0x01021994]);
+
+/**
+ * Truncates a deleted file of `folder` step by step, and yields its size after each. Closing it
+ * would free all blocks at once, which can stall every sync on the disk for over 100 ms.
+ *
+ * The file stays whole if a backup tool has a hard link to it or is still reading it, and if the
+ * disk is so short of space that the caller should free it at once.
+ *
+ * @throws AbortError once `signal` is aborted.
+ */
+export async function* shrinkDeletedFile(
+  handle: FileHandle,
+  folder: string,
+  signal: AbortSignal,
+): AsyncGenerator<number> {
+  const { size, nlink } = await handle.stat();
+  if (size <= STEP_BYTES || nlink > 0) return;
+  const { type, bavail, bsize } = await statfs(folder);
+  if (bavail * bsize < 2 * size) return;
+  await delay(FIRST_PAUSE_MS, undefined, { signal });
+  // A file without a name gets no new readers or links, so one check is enough.
+  if (!LOCAL_FILE_SYSTEMS.has(type) || !isOnlyDescriptor(handle.fd)) return;
+  for (let bytes = size - STEP_BYTES; bytes > 0; bytes -= STEP_BYTES) {
+    await handle.truncate(bytes);
+    // A journaling file system would otherwise free many steps together, at its next commit.
+    await handle.datasync();
+    yield bytes;
+    await delay(STEP_PAUSE_MS, undefined, { signal });
+  }
+}
