@@ -8,7 +8,7 @@ import { entrySizeBytes } from "./raft-log.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 import { abortReads, becomeFollower } from "./raft-state.ts";
 import { confirmReads, tickWaitingReads } from "./read-index.ts";
-import { sendHeartbeat } from "./replication.ts";
+import { sendHeartbeat, tickAnnouncements } from "./replication.ts";
 
 /** One tick of a leader: the quorum check, timeouts and heartbeats. */
 export function tickLeader(state: RaftState, leader: LeaderState): void {
@@ -25,6 +25,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   tickTransfer(state, leader);
   tickMembers(state, leader);
   tickWaitingReads(state, leader);
+  tickAnnouncements(state, leader);
   leader.heartbeatElapsedTicks += 1;
   const isHeartbeatDue = leader.heartbeatElapsedTicks >= state.config.heartbeatTicks;
   if (isHeartbeatDue) {

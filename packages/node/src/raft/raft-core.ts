@@ -51,7 +51,7 @@ import { entrySizeBytes } from "./raft-log.ts";
 import { adoptTerm, RaftState } from "./raft-state.ts";
 import type { Random } from "./random.ts";
 import { refuseReadIndex, requestRead, startReadRound, tickForwardedReads } from "./read-index.ts";
-import { replicate } from "./replication.ts";
+import { announceCommit, replicate } from "./replication.ts";
 import { ignoresCandidate } from "./request-vote.ts";
 
 export type { TransferResult } from "./leadership-transfer.ts";
@@ -518,6 +518,7 @@ export class RaftCore implements LiveView {
     if (state.leader === null) return;
     startReadRound(state, state.leader);
     replicate(state, state.leader);
+    announceCommit(state, state.leader);
   }
 
   #takeCommitted(): LogEntry[] {

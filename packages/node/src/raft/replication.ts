@@ -14,6 +14,26 @@ export function replicate(state: RaftState, leader: LeaderState): void {
   }
 }
 
+/**
+ * Sends a new commit index before the next tick, so that watchers at followers need not wait for it.
+ * This follows the output that applies the entries, so their writers get a reply first. It happens at
+ * most once per tick, and rarely on a busy leader, whose next entries carry the index anyway.
+ */
+export function announceCommit(state: RaftState, leader: LeaderState): void {
+  if (leader.mayAnnounceCommit !== true || state.lastApplied < state.log.lastIndex) return;
+  for (const progress of leader.progress.values()) {
+    if (progress.state !== "replicate" || progress.sentCommit >= state.commitIndex) continue;
+    leader.mayAnnounceCommit = false;
+    sendHeartbeat(state, leader, progress);
+  }
+}
+
+/** Allows one more announcement, if no entry is in flight. */
+export function tickAnnouncements(state: RaftState, leader: LeaderState): void {
+  const isQuiet = state.commitIndex === state.log.lastIndex;
+  if (isQuiet && state.revision >= 3) leader.mayAnnounceCommit = true;
+}
+
 /** Whether a follower is sent the log or a snapshot depends on what the log still has (Raft §7). */
 function followLogStart(state: RaftState, progress: Progress): void {
   const isInLog = state.log.termAt(progress.nextIndex - 1) !== null;

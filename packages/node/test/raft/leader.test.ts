@@ -205,5 +205,7 @@ test("Apply: committed entries come in bounded parts, in order, each once", () =
   assert.deepEqual(parts, [
     [2, 3, 4],
     [5, 6],
+    // The last output only announces the commit.
+    [],
   ]);
 });

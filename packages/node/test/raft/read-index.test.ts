@@ -211,13 +211,17 @@ test("ReadIndex: entries that carry the round do not stand for it at the tick: t
 
 test("ReadIndex: a follower that reads gets the round too, where it has not heard of the newest commit", () => {
   const server = afterFirstReads();
-  server.step((core) => core.propose(command("x")));
-  server.persist();
-  for (const from of ["n3", "n5"]) server.receive(from, echo(server, 1));
+  // Only the first commit of a tick is announced to all followers.
+  for (const text of ["x", "y"]) {
+    server.step((core) => core.propose(command(text)));
+    server.persist();
+    for (const from of ["n3", "n5"]) server.receive(from, echo(server, 1));
+    server.step(() => undefined);
+  }
   const { messages } = server.receive("n2", { type: "ReadIndex", term: 1, requestId: 7 });
   assert.deepEqual(
     messages.map(({ to, message }) => [to, "leaderCommit" in message && message.leaderCommit]),
-    ["n2", "n3", "n5"].map((to) => [to, 2]),
+    ["n2", "n3", "n5"].map((to) => [to, 3]),
   );
 });
 

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { command, ServerUnderTest } from "../harness/hand-driven/server-under-test.ts";
+
+function propose(server: ServerUnderTest): void {
+  server.step((core) => core.propose(command("x=1")));
+  server.persistAll();
+}
+
+/** Commits the log. Returns the commit index that each follower is sent without a tick. */
+function commit(server: ServerUnderTest, index?: number): string[] {
+  const applying = server.stored("n2", index);
+  assert.equal(applying.committedEntries.length, 1);
+  assert.deepEqual(applying.messages, [], "the writer's reply must come first");
+  return server
+    .step(() => undefined)
+    .messages.map(
+      ({ to, message }) => `${to} ${"leaderCommit" in message && message.leaderCommit}`,
+    );
+}
+
+test("a quiet leader announces a commit right after applying it, at most once per tick", () => {
+  const server = new ServerUnderTest().lead();
+  propose(server);
+  assert.deepEqual(commit(server), ["n2 2", "n3 2"]);
+  propose(server);
+  assert.deepEqual(commit(server), []);
+  server.tick();
+  propose(server);
+  server.tick();
+  assert.deepEqual(commit(server), ["n2 4", "n3 4"]);
+});
+
+test("a leader that has an entry in flight at every tick sends no extra commit announcements", () => {
+  const server = new ServerUnderTest().lead();
+  propose(server);
+  propose(server);
+  assert.deepEqual(commit(server, 2), []);
+  assert.deepEqual(commit(server), ["n2 3", "n3 3"]);
+  propose(server);
+  server.tick();
+  assert.deepEqual(commit(server), []);
+});
