@@ -9,10 +9,11 @@ import { CeilingSystem } from "./bench/ceiling-system.ts";
 import { cloneAt } from "./bench/commit-clone.ts";
 import { EtcdApiSystem } from "./bench/etcd-api-system.ts";
 import { EtcdSystem } from "./bench/etcd-system.ts";
+import { formatFixedRates } from "./bench/fixed-rate-table.ts";
 import { compareFollowers, type FollowerPlan, isReplicated } from "./bench/followers.ts";
 import { QuorateSystem } from "./bench/quorate-system.ts";
 import { describe, judgeFollowers, lossesOf } from "./bench/report.ts";
-import { runBench } from "./bench/run.ts";
+import { type Measurement, runBench } from "./bench/run.ts";
 import { findUnsyncedAnswers } from "./bench/sync-check.ts";
 import type { System } from "./bench/system.ts";
 import { tablesOf } from "./bench/tables.ts";
@@ -57,13 +58,16 @@ ${NAMES.join(" ")}
 
   npm run bench -- put-256 get-256 --against etcd --against ceiling
   npm run bench -- put-256 txn --against etcd --against etcd-api --tables
+  npm run bench -- steady quiet --against etcd
   npm run bench -- put-256 get-256 --secure
   npm run bench -- put-256 txn get-256 create --etcd-api --against etcd
   npm run bench -- watch lock --against etcd --against HEAD~1 --rounds 1
   npm run bench -- --follower HEAD~1
 
 A ratio above 1 means that this clone is better. Compare only figures from the same run. A
-workload takes about 15 s for each system and round.
+workload takes about 15 s for each system and round. steady and quiet send a mix of requests at a
+fixed rate, for three minutes and half a minute. They report the tail latency, the delay of watches,
+CPU time and bytes written.
 `;
 
 const PORTS_EACH = 10;
@@ -212,6 +216,17 @@ function reportLosses(losses: readonly string[]): number {
   return losses.length === 0 ? 0 : 1;
 }
 
+function formatResults(
+  measured: readonly Measurement[],
+  systems: readonly string[],
+  withTables: boolean,
+): string {
+  const rates = measured.filter(({ figures }) => figures.mixed === undefined);
+  const parts = rates.length === 0 ? [] : [describe(rates, systems)];
+  if (rates.length > 0 && withTables) parts.push(tablesOf(rates, systems));
+  return [...parts, ...formatFixedRates(measured)].join("\n\n");
+}
+
 async function main(): Promise<number> {
   const asked = readArguments();
   if (asked === null) return printHelp(HELP);
@@ -238,8 +253,7 @@ async function main(): Promise<number> {
     const [version] = execFileSync("etcd", ["--version"], { encoding: "utf8" }).split("\n");
     process.stdout.write(`${version}\n`);
   }
-  process.stdout.write(`${describe(measured, names)}\n`);
-  if (asked.printsTables) process.stdout.write(`\n${tablesOf(measured, names)}\n`);
+  process.stdout.write(`${formatResults(measured, names, asked.printsTables)}\n`);
   if (file !== null) writeFileSync(file, `${JSON.stringify(measured, null, 2)}\n`);
   if (!asked.isLossFailure) return 0;
   return reportLosses(names.slice(1).flatMap((other) => lossesOf(measured, "quorate", other)));

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 import type { Workload } from "./workloads.ts";
-import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
+import { LISTED_KEYS, STORED_KEYS, WATCHED_PER_SECOND, WATCHERS } from "./workloads.ts";
 
 const PROGRAM = join(import.meta.dirname, "../../.quorate/etcd-load");
 /** Where Debian keeps the sources of Go packages. */
@@ -48,6 +48,7 @@ export function goLoadCommand(endpoints: string, workload: Workload): [string, .
     `-value-bytes=${workload.valueBytes}`,
     `-watchers=${WATCHERS}`,
     `-listed-keys=${LISTED_KEYS}`,
-    `-stored-keys=${STORED_KEYS}`,
+    `-stored-keys=${workload.storedKeys ?? STORED_KEYS}`,
+    `-watched-rate=${WATCHED_PER_SECOND}`,
   ];
 }

@@ -23,6 +23,11 @@ const lines = Array.from({ length: connections }, (_, at): Line => ({
   endpoint: endpoints[at % endpoints.length] ?? "",
 }));
 
+/** One for each member. They connect only if the workload uses them. */
+const watchers = endpoints.map(
+  (endpoint) => new exported.QuorateClient({ endpoints: [endpoint], ...access }),
+);
+
 let next = 0;
 let failed = 0;
 
@@ -71,12 +76,14 @@ async function load(total: number, limitMs: number): Promise<LoadFigures> {
     maxMs: latencies.at(1),
     failed,
     clientUs: (user + system) / total,
+    ...(workload.operation === "mixed" ? { mixed: operations.mixed.takeLatencies() } : {}),
   };
 }
 
-await operations.prepare(lines);
+await operations.prepare(lines, watchers);
 await load(workload.warmUp, workload.warmUpMaxMs);
 process.stdout.write("warm\n");
 process.stdout.write(`${JSON.stringify(await load(workload.total, Infinity))}\n`);
 await operations.close();
 await Promise.all(lines.map(({ client }) => client.close()));
+await Promise.all(watchers.map((client) => client.close()));

@@ -3,14 +3,10 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type * as Library from "@quorate/client/lib";
 import type { Workload } from "./workloads.ts";
-import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
+import { keyOf, LISTED_KEYS, PREFIX, STORED_KEYS, WATCHERS } from "./workloads.ts";
+import { MixedRequests } from "./mixed-requests.ts";
 
-export const PREFIX = "bench/";
 const READ_KEY = keyOf(0);
-
-function keyOf(number: number): string {
-  return `${PREFIX}${String(number).padStart(10, "0")}`;
-}
 
 /** A connection, and the node that serves its stale reads and its lists. */
 export interface Line {
@@ -19,6 +15,7 @@ export interface Line {
 }
 
 export class Operations {
+  readonly mixed: MixedRequests;
   readonly #library: typeof Library;
   readonly #operation: Workload["operation"];
   readonly #value: Buffer;
@@ -26,19 +23,26 @@ export class Operations {
   /** Bytes of values that the watchers have yet to see. */
   #unseenBytes = 0;
 
-  constructor(library: typeof Library, { operation, valueBytes }: Workload) {
+  constructor(library: typeof Library, workload: Workload) {
+    const { operation, valueBytes } = workload;
+    this.mixed = new MixedRequests(library, workload);
     this.#library = library;
     this.#operation = operation;
     this.#value = Buffer.alloc(valueBytes, "v");
   }
 
   /** Opens the connections and the watches, and writes the keys that the workload reads. */
-  async prepare(lines: readonly Line[]): Promise<void> {
+  async prepare(lines: readonly Line[], watchers: readonly Library.QuorateClient[]): Promise<void> {
     for (const { client } of lines) await client.put(READ_KEY, this.#value);
     await Promise.all(
       lines.map(async ({ client }, at) => {
         if (this.#operation === "list" && at === 0) await this.#fill(client);
         if (this.#operation === "watch") await this.#watch(client, WATCHERS / lines.length);
+        if (this.#operation !== "mixed") return;
+        await this.mixed.fill(client);
+        for (const watcher of watchers) {
+          this.#watches.push(await this.mixed.watch(watcher));
+        }
       }),
     );
   }
@@ -63,6 +67,8 @@ export class Operations {
         return this.#putIfAbsent(client, keyOf(number));
       case "list":
         return this.#list(client, endpoint);
+      case "mixed":
+        return this.mixed.request(client, number);
       case "idle":
         return sleep(1000);
       case "create":
@@ -74,7 +80,7 @@ export class Operations {
 
   /** Waits until every watcher has seen every put. */
   async settle(): Promise<void> {
-    while (this.#unseenBytes > 0) await sleep(1);
+    while (this.#unseenBytes > 0 || this.mixed.unseenEvents > 0) await sleep(1);
   }
 
   async close(): Promise<void> {

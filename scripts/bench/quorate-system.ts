@@ -1,9 +1,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { LocalNodes } from "../measure/local-nodes.ts";
-import { PREFIX } from "./quorate-operations.ts";
 import type { LoadFigures, RunningSystem, System } from "./system.ts";
-import type { Workload } from "./workloads.ts";
+import { PREFIX, type Workload } from "./workloads.ts";
 
 const LOAD = join(import.meta.dirname, "quorate-load.ts");
 

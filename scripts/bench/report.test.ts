@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { describe, judgeFollowers, lossesOf } from "./report.ts";
 import type { Measurement } from "./run.ts";
 import { tablesOf } from "./tables.ts";
+import { formatFixedRates } from "./fixed-rate-table.ts";
 
 function measured(system: string, round: number, perSecond: number): Measurement {
   const figures = { perSecond, p50Ms: 1, p99Ms: 2, maxMs: 3, failed: 0, clientUs: 0 };
@@ -91,4 +92,19 @@ test("bench: the ratio of two followers depends on neither their places nor the 
     [0.8, 1, 1.04, 1.1].map((cost) => judged(cost).isLoss),
     [false, false, false, true],
   );
+});
+
+test("bench: at a fixed rate, a longer tail is a loss, and costs are per second", () => {
+  const steady = (system: string, p999Ms: number): Measurement => {
+    const one = measured(system, 1, 30_000);
+    const get = { p50Ms: 1, p99Ms: 2, p999Ms: 3, maxMs: 99 };
+    const mixed = { get, put: { ...get, p999Ms }, txn: get, watch: get };
+    return { ...one, workload: "steady", figures: { ...one.figures, mixed } };
+  };
+  const both = [steady("a", 40), steady("b", 10)];
+  const [table = ""] = formatFixedRates([...both, measured("a", 1, 1)]);
+  assert.match(table, /^put: p99\.9, ms +40\.00 +10\.00 +0\.25 /mu);
+  assert.match(table, /^CPU of three members, % of a core +57\.00 /mu);
+  assert.match(table, /^disk writes of a member, MB\/s +7\.00 /mu);
+  assert.deepEqual([lossesOf(both, "a", "b"), lossesOf(both, "b", "a")], [["steady"], []]);
 });

@@ -9,7 +9,7 @@ export interface Spread {
   readonly most: number;
 }
 
-function spreadOf(values: readonly number[]): Spread {
+export function spreadOf(values: readonly number[]): Spread {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (part: number): number => sorted[Math.floor((sorted.length - 1) * part)] ?? Number.NaN;
   return { median: at(0.5), least: at(0), most: at(1) };
@@ -87,6 +87,10 @@ export interface Score {
 
 export function scoreOf({ workload, figures, costs }: Measurement): Score {
   if (costs === null) return { value: figures.p50Ms, unit: " ms" };
+  if (figures.mixed !== undefined) {
+    const { put, watch } = figures.mixed;
+    return { value: workload === "quiet" ? watch.p50Ms : put.p999Ms, unit: " ms" };
+  }
   if (workload !== "idle") return { value: figures.perSecond, unit: "/s" };
   const busyUs = (costs.leaderUs + 2 * costs.followerUs) * figures.perSecond;
   return { value: busyUs / 10_000, unit: " %" };
@@ -111,7 +115,7 @@ function describeOne(measured: readonly Measurement[]): string {
   if (unit !== "/s") {
     return `${middle.toFixed(1)}${unit} (${least.toFixed(1)} to ${most.toFixed(1)})`;
   }
-  const figure = (name: keyof LoadFigures): number =>
+  const figure = (name: Exclude<keyof LoadFigures, "mixed">): number =>
     median(measured.map(({ figures }) => figures[name]));
   const cost = (name: keyof Costs): number =>
     median(measured.flatMap(({ costs }) => costs?.[name] ?? []));

@@ -9,7 +9,14 @@ export interface LoadFigures {
   readonly failed: number;
   /** Processor time of the clients' process, for one request. */
   readonly clientUs: number;
+  /** Present for the operation `mixed`. */
+  readonly mixed?: MixedLatencies;
 }
+
+export type Quantiles = Readonly<Record<"p50Ms" | "p99Ms" | "p999Ms" | "maxMs", number>>;
+
+/** Counted from the call. `watch` is the time from the call of a put to its event at a watcher. */
+export type MixedLatencies = Readonly<Record<"get" | "put" | "txn" | "watch", Quantiles>>;
 
 /** A fresh cluster that runs. */
 export interface RunningSystem {

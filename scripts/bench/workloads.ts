@@ -15,6 +15,7 @@ export interface Workload {
     | "txn"
     | "create"
     | "list"
+    | "mixed"
     | "idle"
     | "failover";
   readonly connections: number;
@@ -31,8 +32,18 @@ export interface Workload {
    * then. Absent: a client asks again when it has its answer.
    */
   readonly rate?: number;
+  /** For `mixed`: the keys that are written before the warm-up. */
+  readonly storedKeys?: number;
 }
 
+export const PREFIX = "bench/";
+
+export function keyOf(number: number): string {
+  return `${PREFIX}${String(number).padStart(10, "0")}`;
+}
+
+/** Of the puts of `mixed`, at most about this many a second have watchers. */
+export const WATCHED_PER_SECOND = 20;
 export const WATCHERS = 200;
 /** A list returns the first keys of a prefix, and counts all of them. */
 export const LISTED_KEYS = 500;
@@ -99,6 +110,24 @@ function row(
   return { name, title, operation, connections, clients, ...warmUp, total, valueBytes: 256 };
 }
 
+function fixedRate(name: string, rate: number, storedKeys: number, seconds: number): Workload {
+  const warmUpSeconds = Math.min(10, seconds / 4);
+  return {
+    name,
+    title: `${rate.toLocaleString("en-US")} requests a second, ${storedKeys.toLocaleString("en-US")} keys`,
+    operation: "mixed",
+    connections: 1,
+    // Enough to keep the rate through a stall of one second.
+    clients: rate,
+    warmUp: rate * warmUpSeconds,
+    warmUpMaxMs: 60_000,
+    total: rate * seconds,
+    valueBytes: 1000,
+    rate,
+    storedKeys,
+  };
+}
+
 /** For `--application`. They share a cluster, which stays warm, so they can be short. */
 export const APPLICATION_WORKLOADS: readonly Workload[] = (
   ["put", "command", "get", "query"] as const
@@ -141,6 +170,10 @@ export const WORKLOADS: readonly Workload[] = [
     valueBytes: 600,
   },
   row("list", `lists of ${LISTED_KEYS} keys`, "list", [4, 16, 500]),
+  // Long enough for each member to take a snapshot.
+  fixedRate("steady", 1000, 300_000, 130),
+  // The rate is no divisor of the tick's, so requests arrive at every phase of it.
+  fixedRate("quiet", 37, 2000, 20),
   row("idle", "CPU of an idle cluster, share of a core", "idle", [1, 1, 5]),
   row("failover", "writes stop after the leader is killed", "failover", [1, 1, 7]),
 ];

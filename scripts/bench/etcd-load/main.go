@@ -31,6 +31,7 @@ var (
 	rate        = flag.Int64("rate", 0, "requests that are due each second; 0: one after each answer")
 	valueBytes  = flag.Int("value-bytes", 256, "")
 	watchers    = flag.Int("watchers", 200, "")
+	watchedRate = flag.Float64("watched-rate", 20, "watched puts per second of the mixed workload")
 	listedKeys  = flag.Int64("listed-keys", 500, "")
 	storedKeys  = flag.Int64("stored-keys", 20000, "")
 )
@@ -81,10 +82,14 @@ func load(users []user, first, total int64, limit time.Duration) {
 	spent := processorUs() - before
 	sort.Float64s(tookMs)
 	share := func(part float64) float64 { return tookMs[int(part*float64(total-1))] }
-	must(json.NewEncoder(os.Stdout).Encode(map[string]interface{}{
+	figures := map[string]interface{}{
 		"perSecond": float64(total-failed) / seconds, "failed": failed, "clientUs": float64(spent) / float64(total),
 		"p50Ms": share(0.5), "p99Ms": share(0.99), "maxMs": share(1),
-	}))
+	}
+	if *operation == "mixed" {
+		figures["mixed"] = takeLatencies()
+	}
+	must(json.NewEncoder(os.Stdout).Encode(figures))
 }
 
 func connect(endpoint string) *clientv3.Client {

@@ -42,6 +42,9 @@ func prepare(pool []*clientv3.Client) []user {
 		_, err := client.Put(ctx, readKey, value)
 		must(err)
 	}
+	if *operation == "mixed" {
+		prepareMixed(pool[0], strings.Split(*endpoints, ","))
+	}
 	if *operation == "list" {
 		fill(pool[0])
 	}
@@ -88,6 +91,8 @@ func request(by user, number int64) (err error) {
 		}
 	case "list":
 		err = list(by.client)
+	case "mixed":
+		err = requestMixed(by.client, number)
 	case "idle":
 		time.Sleep(time.Second)
 	default:
