@@ -53,9 +53,11 @@ export class FailureBoundary {
           }),
         send: (to, message) => transport.send(to, message),
         sendBulk: (to, message) => transport.sendBulk(to, message),
+        isDelivering: (to) => transport.isDelivering?.(to) === true,
+        isCongested: (peer) => transport.isCongested?.(peer) === true,
         flush: () => transport.flush(),
         close: () => transport.close(),
-      },
+      } satisfies Required<Transport>,
     };
   }
 
