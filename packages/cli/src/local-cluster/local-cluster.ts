@@ -203,13 +203,14 @@ export class LocalCluster {
     const noted = this.signal(id, "SIGTERM");
     if (noted === null) return null;
     this.signal(id, "SIGCONT");
-    if (await this.waitUntilGone(noted, graceMs ?? pacedMs(GRACE_DEFAULT_MS, this.file.slow))) {
+    const waitMs = graceMs ?? pacedMs(GRACE_DEFAULT_MS, this.file.slow);
+    if (await this.waitUntilGone(noted, waitMs)) {
       this.noteExit(id, noted, `SIGTERM by ${reason}`);
       return "stopped";
     }
     signalProcess(noted, "SIGKILL");
     await this.#expectGone(id, noted);
-    this.noteExit(id, noted, `SIGKILL by ${reason}, ${graceMs} ms after SIGTERM`);
+    this.noteExit(id, noted, `SIGKILL by ${reason}, ${waitMs} ms after SIGTERM`);
     return "killed";
   }
 
