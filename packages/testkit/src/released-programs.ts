@@ -23,6 +23,7 @@ const COMMITS = {
   "179b542": "179b542b493c3f647037944404f574c15a415060",
   "11e7bc09": "11e7bc094e4c53196d00a1685405bc804b0443b0",
   e4499008: "e4499008e00e71029df0ccd7a1365c0be7b637b7",
+  "1d50e1c7": "1d50e1c70e495b8c0cea2b561715b4a06e043f11",
 } as const;
 
 export type Release = keyof typeof COMMITS;

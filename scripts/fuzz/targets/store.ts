@@ -54,6 +54,8 @@ function sampleCommands(): Uint8Array[] {
   const value = new Uint8Array(30).fill(7);
   const session = { sessionId: 2, serial: 1, ackedBelow: 1 };
   const envelope = { clusterTimeMs: 1_000_000, session: null };
+  const options = { lease: null, ignoreValue: false, ignoreLease: false, prevKv: true };
+  const put = { kind: "put", key, value, ...options } as const;
   return [
     encodeCommand({ kind: "upgrade", level: 2 }, envelope),
     encodeCommand({ kind: "openSession", ttlMs: 60_000 }, envelope),
@@ -64,6 +66,10 @@ function sampleCommands(): Uint8Array[] {
     encodeCommand({ kind: "keepSession", sessionId: 2 }, envelope),
     encodeCommand({ kind: "closeSession", sessionId: 2 }, envelope),
     ...sampleStoreCommands(key).map((command) => encodeCommand(command, envelope)),
+    encodeCommand(
+      { kind: "txn", transaction: { compare: [], success: [put], failure: [] } },
+      { ...envelope, session, allowsGuardedWrites: true },
+    ),
     ...sampleAccessCommands(key),
     // version 1, of a log from before there were sessions
     Uint8Array.of(1, 1, 0, 1, 97, 98),

@@ -26,6 +26,7 @@ const RELEASES = [
     refusal: /n2 runs an older version\n.*n3 runs an older version/u,
   },
   { release: "e4499008", held: 9, refusal: /run the new version: first upgrade n2, n3/u },
+  { release: "1d50e1c7", held: 10, refusal: /run the new version: first upgrade n2, n3/u },
 ] as const;
 
 for (const { release, held, refusal } of RELEASES) {
@@ -39,8 +40,10 @@ for (const { release, held, refusal } of RELEASES) {
       assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
       await site.succeed("init");
       const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
-      await using client = new ReleasedClient(await site.addUser("shop"));
-      const writer = new Writer(client);
+      const shop = await site.addUser("shop");
+      await using client = new ReleasedClient(shop);
+      await using newClient = new QuorateClient(shop);
+      const writer = new Writer(client, newClient);
       const restart = async (node: Daemon, program: string): Promise<void> => {
         assert.equal(await node.end("SIGTERM"), 0);
         node.launch({ program });
@@ -50,7 +53,7 @@ for (const { release, held, refusal } of RELEASES) {
 
       await restart(n1, QUORATED);
       await site.shows(
-        /Mixed versions: .*\(reads up to format 10\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
+        /Mixed versions: .*\(reads up to format 11\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
       );
       await eventually("a refusal that names the old members", async () => {
         // The command waits for the old members until its timeout.
@@ -83,24 +86,24 @@ for (const { release, held, refusal } of RELEASES) {
 
       for (const node of nodes) await restart(node, QUORATED);
       const unconfirmed = await site.run("finish-upgrade");
-      assert.match(unconfirmed.stderr, /Enable format 10\? This cannot be undone.*Add -y/u);
+      assert.match(unconfirmed.stderr, /Enable format 11\? This cannot be undone.*Add -y/u);
       const denied = await site.run("finish-upgrade", "-y", "--credentials", later.credentials);
       assert.equal(denied.code, 10, denied.stderr);
       await site.shows(new RegExp(`format ${held} is held`, "u"));
       await site.succeed("finish-upgrade", "-y");
       const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
-      assert.deepEqual([again.isChanged, again.format], [false, 10]);
-      await until("format 10 on every node", async () =>
-        (await site.statuses()).every(({ format }) => format === 10),
+      assert.deepEqual([again.isChanged, again.format], [false, 11]);
+      await until("format 11 on every node", async () =>
+        (await site.statuses()).every(({ format }) => format === 11),
       );
       await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
 
-      await site.assertSameState(writer);
       await writer.advance();
+      await site.assertSameState(writer);
       await n3.end("SIGTERM");
       n3.launch({ program: released.quorated, mayEnd: true });
       await n3.awaitEnd();
-      assert.match(n3.lastWords, new RegExp(`has format 10.*reads up to ${held}`, "u"));
+      assert.match(n3.lastWords, new RegExp(`has format 11.*reads up to ${held}`, "u"));
 
       const count = await writer.stop();
       await lease.revoke();
@@ -222,7 +225,7 @@ class Site {
   }
 }
 
-/** Writes one new key after the other, until a write fails or its client is closed. */
+/** Writes new keys, by puts and by both clients' conditional writes, until one fails or a client is closed. */
 class Writer {
   isPaused = false;
   #count = 0;
@@ -230,8 +233,8 @@ class Writer {
   #hasFailed = false;
   readonly #running: Promise<void>;
 
-  constructor(client: QuorateClient) {
-    this.#running = this.#write(client);
+  constructor(released: QuorateClient, current: QuorateClient) {
+    this.#running = this.#write(released, current);
     this.#running.catch(() => (this.#hasFailed = true));
   }
 
@@ -249,10 +252,14 @@ class Writer {
     return this.#count;
   }
 
-  async #write(client: QuorateClient): Promise<void> {
+  async #write(released: QuorateClient, current: QuorateClient): Promise<void> {
     while (!this.#isStopped) {
       if (!this.isPaused) {
-        await client.put(PREFIX + this.#count, String(this.#count));
+        const [key, value] = [PREFIX + this.#count, String(this.#count)];
+        const client = this.#count % 3 === 2 ? current : released;
+        if (this.#count % 3 === 0) await client.put(key, value);
+        // A retry that was applied again would find the key.
+        else assert.ok((await client.putIfAbsent(key, value)).succeeded, key);
         this.#count += 1;
       }
       await pause(WRITE_EVERY_MS);

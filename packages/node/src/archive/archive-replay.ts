@@ -7,7 +7,8 @@ import type {
   BackupHeader,
 } from "@quorate/wire/backup";
 import { ApplicationError } from "../kv/application-error.ts";
-import { hasFeature } from "../kv/primitives/features.ts";
+import { upgradeLevelOf } from "../kv/commands/command-codec.ts";
+import { formatOf, hasFeature, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
@@ -167,6 +168,13 @@ export class ArchiveReplay {
 }
 
 function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMachine["apply"]> {
+  const level = upgradeLevelOf(entry.data);
+  // The store would skip the commands that it does not know.
+  if (level > NEWEST_LEVEL) {
+    throw damaged(
+      `it enables data format ${formatOf(level)}, which needs a newer version of Quorate`,
+    );
+  }
   try {
     return store.apply(entry);
   } catch (error) {

@@ -395,3 +395,13 @@ test("archive: a store of the first release, which has no history, is restored b
     .restore({ timeMs: timeAt(5) });
   assert.deepEqual([header.revision, isApproximate], [3, true]);
 });
+
+test("archive: a restore stops at an upgrade to a format that this version does not know", async () => {
+  const archive = new Live()
+    .puts(2)
+    .apply({ kind: "upgrade", level: NEWEST_LEVEL + 1 })
+    .puts(2)
+    .archive();
+  assert.match(JSON.stringify(await refusal(archive)), /needs a newer version of Quorate/u);
+  assert.equal((await restoreArchive(archive, { revision: 2 })).kind, "restored");
+});

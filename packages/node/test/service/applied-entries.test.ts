@@ -1,15 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeEntries, type LogEntry, type LineagePosition } from "@quorate/wire";
+import {
+  decodeEntries,
+  expandGuardedWrite,
+  type LogEntry,
+  type LineagePosition,
+} from "@quorate/wire";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { hasBacklog, readAppliedEntries } from "../../src/service/backup/applied-entries.ts";
 
 /** The log holds entries 11 to 30, of which 20 are applied. Term 3 begins at 15. */
-function read(after: Partial<LineagePosition> | null, entryBytes = 1) {
+function read(after: Partial<LineagePosition> | null, data: Uint8Array = Buffer.alloc(1)) {
   const termAt = (index: number): number | null =>
     index < 10 || index > 30 ? null : index < 15 ? 2 : 3;
   const entryAt = (index: number): LogEntry | null => {
     const term = index === 10 ? null : termAt(index);
-    return term === null ? null : { index, term, kind: "command", data: Buffer.alloc(entryBytes) };
+    return term === null ? null : { index, term, kind: "command", data };
   };
   const epochs = [
     { number: 5, id: 55, revision: 40 },
@@ -48,8 +54,8 @@ test("ReadEntries returns the applied entries after a position, and none that is
 });
 
 test("ReadEntries ends a reply with the entry that reaches its size limit", () => {
-  assert.deepEqual(read({}, 1_500_000).indexes, [13, 14, 15]);
-  assert.deepEqual(read({}, 1_000_000).indexes, [13, 14, 15, 16, 17]);
+  assert.deepEqual(read({}, Buffer.alloc(1_500_000)).indexes, [13, 14, 15]);
+  assert.deepEqual(read({}, Buffer.alloc(1_000_000)).indexes, [13, 14, 15, 16, 17]);
 });
 
 test("ReadEntries reports entries that have left the log, also from a forgotten epoch", () => {
@@ -75,8 +81,27 @@ test("ReadEntries reports a fork, even if the index and term exist again", () =>
 });
 
 test("ReadEntries skips the read barrier only if the reply cannot end the log or report a fork", () => {
-  assert.equal(read({}, 1_500_000).hasBacklog, true);
+  assert.equal(read({}, Buffer.alloc(1_500_000)).hasBacklog, true);
   for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
-    assert.equal(read(after, 1_500_000).hasBacklog, false, JSON.stringify(after));
+    assert.equal(read(after, Buffer.alloc(1_500_000)).hasBacklog, false, JSON.stringify(after));
   }
+});
+
+test("ReadEntries returns guarded writes as steps, and counts their growth against its size limit", () => {
+  const [key, value] = [Buffer.alloc(256), Buffer.alloc(0)];
+  const transaction =
+    expandGuardedWrite({ flags: 323, operand: 0, lease: null, key, value }) ?? assert.fail();
+  const envelope = { clusterTimeMs: 0, session: null };
+  const change = { kind: "txn", transaction, ...envelope } as const;
+  const batch = {
+    kind: "mixedChanges",
+    changes: Array.from({ length: 1200 }, () => change),
+  } as const;
+  const { records, indexes } = read(
+    {},
+    encodeCommand(batch, { ...envelope, allowsGuardedWrites: true }),
+  );
+  assert.deepEqual(indexes, [13, 14, 15]);
+  const steps = Buffer.from(encodeCommand(batch));
+  assert.ok(decodeEntries(records).every(({ data }) => steps.equals(data)));
 });

@@ -65,7 +65,7 @@ test(
     await back.end("SIGTERM");
     back.launch({ program: FIRST, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 10.*reads up to 2/u);
+    assert.match(back.lastWords, /has format 11.*reads up to 2/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);
@@ -113,7 +113,7 @@ testWith(
     await back.end("SIGTERM");
     back.launch({ program: old, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 10.*reads up to 3/u);
+    assert.match(back.lastWords, /has format 11.*reads up to 3/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);

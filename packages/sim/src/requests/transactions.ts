@@ -1,4 +1,5 @@
 import type { Compare, CompareResult, Operation, PutOperation, Transaction } from "@quorate/wire";
+import { expandGuardedWrite } from "@quorate/wire";
 import { faultInRequest } from "@quorate/node/internal/sim/store/model-checks";
 import { some, weighted } from "./complete.ts";
 import type { RequestParts } from "./request-parts.ts";
@@ -26,6 +27,8 @@ export function drawTransaction(parts: RequestParts): Transaction {
 /** Usually a transaction that the store applies directly, and otherwise one that it just cannot. */
 export function drawConditionalWrite(parts: RequestParts): Transaction {
   const { random } = parts;
+  const guarded = random.chance(0.4) ? drawGuardedWrite(parts) : null;
+  if (guarded !== null) return guarded;
   const compare = random.chance(0.2) ? [] : [drawCompare(parts)];
   const oneKey = { key: compare[0]?.key ?? parts.key(), rangeEnd: NO_BYTES };
   const step = (): Operation => {
@@ -38,6 +41,17 @@ export function drawConditionalWrite(parts: RequestParts): Transaction {
     return random.pick([[], [count, step()], [step(), step()]]);
   };
   return { compare, success: branch(), failure: branch() };
+}
+
+/** A transaction that has the compact encoding. Returns null if the flags do not suit the other fields. */
+function drawGuardedWrite(parts: RequestParts): Transaction | null {
+  const { random } = parts;
+  const { key, value, lease } = drawPut(parts);
+  const write = { flags: random.below(512), operand: random.below(3), key };
+  return (
+    expandGuardedWrite({ ...write, value, lease }) ??
+    expandGuardedWrite({ ...write, value: NO_BYTES, lease: null })
+  );
 }
 
 /** Among many keys, independent steps would rarely meet. */

@@ -205,7 +205,7 @@ export class Connection {
   sendShared(message: WireMessage): number {
     if (!this.isOpen) return 0;
     this.#boundBacklog();
-    const frameBytes = encodeFrameParts(message, this.#sendPart);
+    const frameBytes = encodeFrameParts(message, this.#sendPart, this.remoteHello.requestLevel);
     this.#pauseIfOverLimit();
     return frameBytes;
   }

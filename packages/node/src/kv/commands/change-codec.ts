@@ -15,6 +15,7 @@ import type {
   ChangeList,
   CommandEnvelope,
   DecodedCommand,
+  EnvelopeToEncode,
   KeyChange,
   ListedChange,
   MixedChangeList,
@@ -23,7 +24,7 @@ import { changeListOf, isKeySize, isValueSize } from "./kv-command.ts";
 import { decodeVersion3, packVersion3, writeVersion3 } from "./store-command-codec.ts";
 
 const CONDITION_BYTES = 8;
-const LENGTH_BYTES = 4;
+export const LENGTH_BYTES = 4;
 
 /** A kind's number in versions 1 and 2 is its index here plus one. */
 const KINDS = ["put", "delete"] as const;
@@ -52,10 +53,16 @@ export function encodeChange(change: Change, allocate: Allocate): Uint8Array {
 
 /** @throws TypeError as {@link encodeChange} does. */
 export function encodeChanges(
-  { changes, clusterTimeMs }: (ChangeList | MixedChangeList) & CommandEnvelope,
+  {
+    changes,
+    clusterTimeMs,
+    allowsGuardedWrites,
+  }: (ChangeList | MixedChangeList) & EnvelopeToEncode,
   allocate: Allocate,
 ): Uint8Array {
-  const parts = changes.map((one) => (one.kind === "txn" ? packVersion3(one, one) : one));
+  const parts = changes.map((one) =>
+    one.kind === "txn" ? packVersion3(one, one, allowsGuardedWrites) : one,
+  );
   let sizeBytes = HEADER_BYTES;
   for (const part of parts) {
     sizeBytes += LENGTH_BYTES + ("key" in part ? sizeOf(part) : part.sizeBytes);

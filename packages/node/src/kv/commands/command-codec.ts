@@ -5,10 +5,23 @@ import {
   decodeChanges,
   encodeChange,
   encodeChanges,
+  LENGTH_BYTES,
 } from "./change-codec.ts";
-import { type Allocate, HEADER_BYTES, invalid, writeHeader } from "./command-parts.ts";
-import { integerIn, setSafeInteger } from "../encoding/integers.ts";
-import type { CommandEnvelope, DecodedCommand, KvCommand, SessionCommand } from "./kv-command.ts";
+import {
+  type Allocate,
+  FLAG_GUARDED,
+  HEADER_BYTES,
+  invalid,
+  writeHeader,
+} from "./command-parts.ts";
+import { integerIn, setSafeInteger, wordIn } from "../encoding/integers.ts";
+import type {
+  CommandEnvelope,
+  DecodedCommand,
+  EnvelopeToEncode,
+  KvCommand,
+  SessionCommand,
+} from "./kv-command.ts";
 import { isSessionTtl } from "./kv-command.ts";
 import { commandOffset, decodeNamed, NAMED_VERSION, withPrincipals } from "./principal-codec.ts";
 import { isRandomId } from "../primitives/random-id.ts";
@@ -50,7 +63,7 @@ const NO_ENVELOPE: CommandEnvelope = { clusterTimeMs: 0, session: null };
  */
 export function encodeCommand(
   command: KvCommand,
-  envelope: CommandEnvelope = NO_ENVELOPE,
+  envelope: EnvelopeToEncode = NO_ENVELOPE,
 ): Uint8Array {
   const { proposedAtMs } = envelope;
   return proposedAtMs === undefined
@@ -60,7 +73,7 @@ export function encodeCommand(
 
 function encodeNamed(
   command: KvCommand,
-  envelope: CommandEnvelope,
+  envelope: EnvelopeToEncode,
   allocate: Allocate,
 ): Uint8Array {
   const isList = command.kind === "changes" || command.kind === "mixedChanges";
@@ -71,7 +84,7 @@ function encodeNamed(
 /** Like {@link encodeCommand}, but without any principal or time, as a store below level 5 needs it. */
 export function encodeAnonymous(
   command: KvCommand,
-  envelope: CommandEnvelope,
+  envelope: EnvelopeToEncode,
   allocate: Allocate = unclearedBytes,
 ): Uint8Array {
   switch (command.kind) {
@@ -134,6 +147,26 @@ export function mayWriteMany(data: Uint8Array): boolean {
   const at = commandOffset(data);
   const kind = data[at] === 3 ? STORE_KINDS[(data[at + 1] ?? 0) - 1] : null;
   return kind === "txn" || kind === "leaseRevoke";
+}
+
+/** How many transactions of a command are encoded as guarded writes. It reads only their headers. */
+export function countGuardedWrites(data: Uint8Array): number {
+  const countAt = (at: number): number =>
+    data[at] === 3 && ((data[at + 2] ?? 0) & FLAG_GUARDED) !== 0 ? 1 : 0;
+  const start = commandOffset(data);
+  if (data[start] !== 4) return countAt(start);
+  let count = 0;
+  for (let at = start + HEADER_BYTES; at < data.length; at += LENGTH_BYTES + wordIn(data, at)) {
+    count += countAt(at + LENGTH_BYTES);
+  }
+  return count;
+}
+
+/** The same command as a leader below level 10 would have encoded it. */
+export function withoutGuardedWrites(data: Uint8Array): Uint8Array {
+  if (countGuardedWrites(data) === 0) return data;
+  const command = decodeCommand(data);
+  return command.kind === "invalid" ? data : encodeCommand(command, command);
 }
 
 /** Decodes a command, and never throws. The key and value are views of `data`. */

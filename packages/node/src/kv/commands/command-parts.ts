@@ -10,6 +10,8 @@ export const HEADER_BYTES = 11;
 export const SESSION_BYTES = 24;
 export const FLAG_CONDITION = 1;
 export const FLAG_SESSION = 2;
+/** The body of a txn is a guarded write. */
+export const FLAG_GUARDED = 4;
 
 /** Provides the bytes of an encoded command. They need not be zero. */
 export type Allocate = (sizeBytes: number) => Uint8Array;

@@ -164,6 +164,12 @@ export interface CommandEnvelope {
   readonly proposedAtMs?: number;
 }
 
+/** An envelope, with the encodings that the store's level permits. */
+export interface EnvelopeToEncode extends CommandEnvelope {
+  /** From level 10 on. It applies to all changes of a list. */
+  readonly allowsGuardedWrites?: boolean;
+}
+
 /**
  * A command with its envelope, or the reason why the bytes are invalid. Decoding is deterministic.
  */

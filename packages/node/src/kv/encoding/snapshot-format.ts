@@ -21,6 +21,7 @@
  *    8  adds TAG_COMPACTED_DELETES
  *    9  adds a stamp to the row of each version, and TAG_AUTHORS
  *   10  adds responses to an application's commands, and TAG_REPLY
+ *   11  has the same records
  */
 export const MAGIC = 0x514b5653;
 export const PREAMBLE_BYTES = 8;

@@ -2,9 +2,9 @@
  * The store's level determines which commands it accepts. A log entry raises it once every member
  * supports the new level, unless the upgrade is held. It never decreases.
  */
-export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
+export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10;
 
-export const NEWEST_LEVEL: StoreLevel = 9;
+export const NEWEST_LEVEL: StoreLevel = 10;
 
 /** The level that introduces each feature. Level 1 has single-key operations and sessions. */
 const FEATURES = {
@@ -32,6 +32,8 @@ const FEATURES = {
   stamps: 8,
   /** Sessions deduplicate an application's commands, and snapshots hold its replies. */
   commandSessions: 9,
+  /** The log has a compact encoding for the usual transaction on one key. */
+  guardedWrites: 10,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -7,10 +7,14 @@ import type {
   LineagePosition,
   ReadEntriesRequest,
 } from "@quorate/wire";
-import { encodeEntries } from "@quorate/wire";
+import { encodeEntries, GUARDED_GROWTH_MAX_BYTES } from "@quorate/wire";
 import { ANY_STAMPS, joinStamps, type StampRange } from "@quorate/wire/backup";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
-import { decodeCommand } from "../../kv/commands/command-codec.ts";
+import {
+  countGuardedWrites,
+  decodeCommand,
+  withoutGuardedWrites,
+} from "../../kv/commands/command-codec.ts";
 import { wallClockOf } from "../../kv/commands/time-codec.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
@@ -72,9 +76,18 @@ export function readAppliedEntries(
     applied: { index, term, revision: store.revision, epochNumber, epochId },
     isCompacted: after !== null && !isForked && driver.termAt(after.index) === null,
     isForked,
-    records: encodeEntries(entries),
+    records: encodeEntries(entries.map(forArchive)),
     summary: summarize(source, after, entries),
   };
+}
+
+/**
+ * Versions 0.3 and 0.4 replay an archive past an upgrade that they do not know. They would skip guarded
+ * writes, and could restore a wrong state without noticing.
+ */
+function forArchive(entry: LogEntry): LogEntry {
+  const data = entry.kind === "command" ? withoutGuardedWrites(entry.data) : entry.data;
+  return data === entry.data ? entry : { ...entry, data };
 }
 
 function summarize(
@@ -109,6 +122,9 @@ function entriesAfter({ driver }: EntrySource, after: LineagePosition): LogEntry
     if (entry === null) break;
     entries.push(entry);
     bytes += ENTRY_BYTES + entry.data.length;
+    if (entry.kind === "command") {
+      bytes += GUARDED_GROWTH_MAX_BYTES * countGuardedWrites(entry.data);
+    }
   }
   return entries;
 }

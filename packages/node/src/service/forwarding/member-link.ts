@@ -11,7 +11,7 @@ import type {
 import {
   CLIENT_REQUESTS,
   CONNECTION_REQUEST_ID,
-  encodeFrame,
+  encodeFrameFor,
   isClientReply,
   knowsRequest,
 } from "@quorate/wire";
@@ -115,7 +115,8 @@ export class MemberLink {
   /** The frame is a copy, so the caller's read buffer is not retained. */
   encode(request: ClientRequest, caller: Caller): EncodedRequest {
     const linkRequestId = ++this.#lastRequestId;
-    const frame = encodeFrame({ ...request, requestId: linkRequestId });
+    const requestLevel = this.#connection?.remoteHello.requestLevel ?? 0;
+    const frame = encodeFrameFor({ ...request, requestId: linkRequestId }, requestLevel);
     return { request, caller, linkRequestId, frame };
   }
 

@@ -51,7 +51,13 @@ export class Proposer {
     // Every member supports the level of an upgrade, so the store's times begin with that entry.
     const isTimed = hasFeature(command.kind === "upgrade" ? command : this.#store, "stamps");
     const data = isTimed
-      ? encodeCommand(command, { clusterTimeMs, session, principal, proposedAtMs: this.#wallMs() })
+      ? encodeCommand(command, {
+          clusterTimeMs,
+          session,
+          principal,
+          proposedAtMs: this.#wallMs(),
+          allowsGuardedWrites: hasFeature(this.#store, "guardedWrites"),
+        })
       : encode(command, { clusterTimeMs, session, principal });
     if (data.length > ENTRY_DATA_MAX_BYTES) {
       const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;

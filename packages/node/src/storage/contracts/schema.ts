@@ -2,10 +2,10 @@
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**
- * Formats 3 to 10 have the same tables, but their logs may contain commands of store levels 2 to
- * 9, which earlier releases would skip. A directory with a higher format is refused.
+ * Formats 3 to 11 have the same tables, but their logs may contain commands of store levels 2 to
+ * 10, which earlier releases would skip. A directory with a higher format is refused.
  */
-export const FORMAT_NEWEST = 10;
+export const FORMAT_NEWEST = 11;
 
 export const DATABASE_FILE = "raft.db";
 

@@ -23,6 +23,8 @@ export interface RunOptions {
   readonly requests: number;
   /** The level that the store ends at. Some runs begin at a lower one. */
   readonly level: StoreLevel;
+  /** No run begins at a lower level. */
+  readonly startsAtLevel?: boolean;
   /** Default: 300, because the longest values make a run several times slower. */
   readonly valueBytes?: number;
   /** The distance between the indexes of entries. By default a test can insert others. */
@@ -61,7 +63,8 @@ export function generateRun(random: SeededRandom, options: RunOptions): Generate
     replies.push(reply);
     generator.observe(reply);
   };
-  const upgradeAt = random.chance(0.6) ? 0 : random.below(requests / 2);
+  const upgradeAt =
+    options.startsAtLevel === true || random.chance(0.6) ? 0 : random.below(requests / 2);
   leader.supportLevel(upgradeAt === 0 ? level : (random.between(1, level) as StoreLevel));
   let principal = generator.principal();
   for (let sent = 0; sent < requests; sent++) {

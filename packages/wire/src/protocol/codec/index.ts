@@ -54,18 +54,23 @@ export function isClientReply(message: WireMessage): message is ClientReply {
 export function encodeFrame(message: WireMessage): Uint8Array {
   const isFirstFrame = message.type === "Hello" || message.type === "HelloRefused";
   const bodyMaxBytes = isFirstFrame ? HELLO_BODY_MAX_BYTES : FRAME_BODY_MAX_BYTES;
-  return packFrame(fieldsOf(message), bodyMaxBytes);
+  return packFrame(fieldsOf(message, 0), bodyMaxBytes);
+}
+
+/** Like {@link encodeFrame}, in the shortest encoding that a node with this `requestLevel` accepts. */
+export function encodeFrameFor(request: ClientRequest, requestLevel: number): Uint8Array {
+  return packFrame(fieldsOf(request, requestLevel), FRAME_BODY_MAX_BYTES);
 }
 
 /**
  * Passes the bytes of {@link encodeFrame} to `take` in parts, and returns their total size. A large
  * binary field is passed without a copy, and must not be modified afterwards. Not for the first
- * frame of a connection.
+ * frame of a connection. `requestLevel` is the receiver's, as for {@link encodeFrameFor}.
  *
  * @throws EncodeError like {@link encodeFrame}.
  */
-export function encodeFrameParts(message: WireMessage, take: TakePart): number {
-  return packFrameParts(fieldsOf(message), FRAME_BODY_MAX_BYTES, take);
+export function encodeFrameParts(message: WireMessage, take: TakePart, requestLevel = 0): number {
+  return packFrameParts(fieldsOf(message, requestLevel), FRAME_BODY_MAX_BYTES, take);
 }
 
 /**
@@ -97,7 +102,7 @@ export function requestIdIn(body: Uint8Array): number | null {
   return isRequest && typeof id === "number" && Number.isSafeInteger(id) && id >= 0 ? id : null;
 }
 
-function fieldsOf(message: WireMessage): unknown[] {
+function fieldsOf(message: WireMessage, requestLevel: number): unknown[] {
   const codec = CODECS[message.type];
-  return codec.toFields(message, codec.code);
+  return codec.toFields(message, codec.code, requestLevel);
 }

@@ -46,7 +46,7 @@ export interface Codec<M> {
    * Returns a new array that begins with `code`; the caller may modify it. Put a large binary field
    * at the top level, where the last one is sent without a copy.
    */
-  toFields(message: M, code: number): unknown[];
+  toFields(message: M, code: number, requestLevel?: number): unknown[];
   /**
    * Validates the fields that it knows, and ignores any that follow.
    * @throws DecodeError naming the first missing or invalid field.

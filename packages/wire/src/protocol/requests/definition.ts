@@ -55,7 +55,7 @@ export interface RequestRules<By = AnsweredBy, Who = Permission> {
   readonly capability?: string;
   /**
    * For any later request: the lowest `requestLevel` of a node that knows it. Give a new request one
-   * more than the highest level so far.
+   * more than the current `REQUEST_LEVEL`.
    */
   readonly level?: number;
 }

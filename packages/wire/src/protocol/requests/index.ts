@@ -1,3 +1,4 @@
+import { GUARDED_WRITE_LEVEL } from "../codec/guarded-write.ts";
 import type { AnsweredBy, ReplyOf, RequestOf, RequestRules } from "./definition.ts";
 import type { ErrorReply } from "./error-reply.ts";
 import * as REGISTRY from "./registry.ts";
@@ -28,4 +29,7 @@ export const CLIENT_REQUESTS: {
 } = REGISTRY;
 
 /** What a node of this release announces as `requestLevel` in its hello. */
-export const REQUEST_LEVEL = Math.max(...Object.values(REGISTRY).map(({ level = 0 }) => level));
+export const REQUEST_LEVEL = Math.max(
+  GUARDED_WRITE_LEVEL,
+  ...Object.values(REGISTRY).map(({ level = 0 }) => level),
+);
