@@ -14,8 +14,8 @@ const IS_SEQUENCE = /^\s*(?:for|while|until|ssh|scp|kubectl|docker) /mu;
 /** Commands that do no harm after a step has failed. Any other command makes its block a sequence. */
 const HARMLESS =
   /^(?:export|curl|npm (?:install|test)|quorated|(?:npx )?quorate (?:up|get|status|why|doctor|lab|watch|lease keep-alive|data verify|user credentials))\b|snapshot status|put shop\/motto|--lease "\$id"/u;
-/** The README's list of things to try. */
-const NOT_PASTED = /^npm start/u;
+/** The README's lists of things to try. */
+const NOT_PASTED = /^(?:npm start|npx quorate put hello)/u;
 /** The first word of each command, unless it belongs to the shell. */
 const PROGRAM =
   /(?<=(?:^|&&|;|\(|\bdo)\s*)\b(?!(?:for|while|until|do|done|if|then|else|fi|set|export|echo|break|exit)\b)[a-z]+(?= )/gmu;

@@ -19,6 +19,7 @@ const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
 const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
 /** Pages and sections that need more than one local cluster, and what plays them instead. */
 const PLAYED_ELSEWHERE = [
+  "README.md#Replicate your own state machine", // readme.slow.test.ts
   "docs/guides/members.md", // npm run prove -- deploy; the appendix in manual-hosts.slow.test.ts
   "docs/guides/certificates.md", // certificates-page.slow.test.ts
   "docs/guides/recovery.md", // recover.slow.test.ts

@@ -1,17 +1,34 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 
-import { runApplication } from "./application.ts";
+import { packageFolder, runApplication } from "./application.ts";
 import { LocalQuorate } from "./local-quorate.ts";
-import { programsOf } from "./manual.ts";
+import { ManualShell } from "./manual-shell.ts";
+import { programsOf, shellExamplesOf } from "./manual.ts";
 
 test("README: its program for an application writes, reads, prints text and ends, twice in a row", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
-  const source = programsOf("README.md").join("\n");
+  const [source = ""] = programsOf("README.md");
   assert.match(source, /from "quorate\/client"/u);
   for (const revision of [1, 2]) {
     const ended = await runApplication(context, source, quorate.basePort);
     assert.deepEqual(ended, [0, "", `revision ${revision}: 10.0.0.7:8080\n`]);
+  }
+});
+
+test("README: the state machine example prints the results shown, before and after a failover", async (context) => {
+  const section = "README.md#Replicate your own state machine";
+  const shell = new ManualShell(context, await LocalQuorate.prepare(context));
+  const folder = packageFolder(context);
+  writeFileSync(join(folder, "tickets.mts"), programsOf(section).join(""));
+  await shell.run(`cd "${folder}"`);
+  for (const { command, printed } of shellExamplesOf(section)) {
+    // The shell adds this test's own ports.
+    const { code, stdout, stderr } = await shell.run(command.replace(/ --base-port \d+/u, ""));
+    assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
+    if (/quorate (?:apply|query)/u.test(command)) assert.equal(stdout, printed, command);
   }
 });
