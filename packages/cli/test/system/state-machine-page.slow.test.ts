@@ -11,6 +11,7 @@ import { programsOf, REPOSITORY, shellExamplesOf } from "./manual.ts";
 
 const PAGE = "docs/guides/state-machine.md";
 const LEDGER = join(REPOSITORY, "docs/examples/ledger.ts");
+const THROWING_MODULE = 'setInterval(() => {}, 1000); throw new Error("oops"); export default {};';
 const HEALTHY = ["status", "--wait", "healthy", "--timeout", "60s"];
 
 /** Writes a version of the ledger with these further members, and returns its path. */
@@ -114,24 +115,44 @@ test("up --app: the cluster keeps its module through faults, restarts, a recover
 });
 
 test("up --app: a bad module is refused before a node is stopped or data is touched", async (t) => {
-  const quorate = await LocalQuorate.prepare(t, 1);
+  const quorate = await LocalQuorate.prepare(t, 2);
   const refused = async (...args: string[]): Promise<string> =>
     (await quorate.fail(2, ...args)).stderr;
   const port = String(quorate.basePort);
   assert.match(await refused("up", "--base-port", port, "--app", "lost.js"), /no such file/u);
   assert.ok(!existsSync(quorate.nodeDirectory("n1")));
-  const path = ledgerWith(quorate, "ledger", "");
-  await quorate.up("-n", "1", "--app", path);
+  const path = ledgerWith(quorate, "ledger", "timer: setInterval(() => {}, 1000)");
+  // Two nodes lose their quorum if either is stopped.
+  await quorate.up("-n", "2", "--app", path);
   const transfer = await openAccounts(quorate);
-  writeFileSync(path, "export default {");
-  assert.match(await refused("up", "--fresh", "-y"), /failed to load/u);
-  assert.match(await refused("restart", "n1"), /failed to load/u);
-  assert.match(await refused("member", "replace", "n1"), /failed to load/u);
+  writeFileSync(path, THROWING_MODULE);
+  assert.match(await refused("up", "--fresh", "-y"), /failed to load: oops/u);
+  assert.match(await refused("restart", "n1"), /failed to load: oops/u);
+  assert.match(await refused("member", "replace", "n1"), /failed to load: oops/u);
+  assert.match(await quorate.succeed("up"), /already running/u);
   await transfer();
-  // A check runs no code, so only a start finds this.
-  writeFileSync(path, 'setInterval(() => {}, 1000); throw new Error("oops");');
   await quorate.succeed("kill", "n1");
   assert.match((await quorate.fail(1, "start")).stderr, /code 2[^]*failed to load: oops/u);
+  await quorate.succeed("up", "--app", LEDGER);
+  await transfer();
+});
+
+test("up --app: no check runs the module beside a lone node, and a throwing module costs no data", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 1);
+  const runs = join(quorate.stateHome, "runs");
+  const count = `process.getBuiltinModule("fs").appendFileSync(${JSON.stringify(runs)}, "x")`;
+  const path = ledgerWith(quorate, "ledger", `counted: ${count}`);
+  await quorate.up("-n", "1", "--app", path);
+  const transfer = await openAccounts(quorate);
+  rmSync(runs);
+  await quorate.succeed("restart", "n1");
+  assert.equal(readFileSync(runs, "utf8"), "x", "only the restarted node runs the module");
+  writeFileSync(path, "export default {");
+  assert.match((await quorate.fail(2, "restart", "n1")).stderr, /failed to load/u);
+  await transfer();
+  writeFileSync(path, THROWING_MODULE);
+  const { stderr } = await quorate.fail(2, "up", "--fresh", "-y");
+  assert.match(stderr, /failed to load: oops[^]*is stopped, and has all its data/u);
   await quorate.succeed("up", "--app", LEDGER);
   await transfer();
 });

@@ -18,6 +18,7 @@ import { isSameFolder } from "../../local-cluster/folders/cluster-place.ts";
 import { refuseOtherKey } from "../../local-cluster/folders/local-key.ts";
 import { makeNodesFolder } from "../../local-cluster/folders/new-directory.ts";
 import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
+import { checkApp, safeDepth } from "../../local-cluster/processes/check-app.ts";
 import { sidePortsOf, withPortsOf } from "../../local-cluster/side-ports.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { stopAll } from "./down.ts";
@@ -56,7 +57,12 @@ export async function removeOld(
   if (old.keyPath !== null && shape.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
+  const wasOnlyLinked = safeDepth(old.nodes()) === "link";
   await stopAll(old, null, "quorate up --fresh");
+  if (wasOnlyLinked) {
+    const start = "quorate up   (starts the old cluster again)";
+    await checkApp(shape.app, "run", [start], `cluster "${name}" is stopped, and has all its data`);
+  }
   if (shape.restoreFrom === undefined) {
     printDeleted(context, name, old.delete());
     return shape;

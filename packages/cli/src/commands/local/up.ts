@@ -22,7 +22,7 @@ import { failuresIn, readLogTail } from "../../local-cluster/folders/node-log.ts
 import { findAside } from "../../local-cluster/set-aside.ts";
 import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
 import { withHome } from "../../input/input-file.ts";
-import { checkApp } from "../../local-cluster/processes/check-app.ts";
+import { checkApp, safeDepth } from "../../local-cluster/processes/check-app.ts";
 import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { processFields, startedTable } from "../../cluster/reports/nodes-table.ts";
@@ -101,7 +101,7 @@ interface Startup {
 async function checkModule(
   { app: given }: RequestedShape,
   old: LocalCluster | null,
-  backup: BackupArgument | null,
+  { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
 ): Promise<void> {
   const app = given ?? old?.file.app;
   if (backup !== null) checkHasApp(backup, app);
@@ -109,7 +109,14 @@ async function checkModule(
     "repeat this command with --app FILE",
     "quorate down --purge   (deletes the cluster, with its --app)",
   ];
-  await checkApp(app, given === undefined ? ifKept : []);
+  const nodes = old?.nodes() ?? [];
+  const changesNothing =
+    !isFresh && app === old?.file.app && nodes.every(({ state }) => state !== "down");
+  await checkApp(
+    app,
+    changesNothing ? "link" : safeDepth(nodes),
+    given === undefined ? ifKept : [],
+  );
 }
 
 function changeApp({ printer }: CommandContext, cluster: LocalCluster, app: string): void {
@@ -126,10 +133,12 @@ async function openOrCreate(
   requested: RequestedShape,
   { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
 ): Promise<{ cluster: LocalCluster; isNew: boolean }> {
-  if (isFresh) await checkModule(requested, LocalCluster.open(context.stateRoot, name), backup);
+  if (isFresh) {
+    await checkModule(requested, LocalCluster.open(context.stateRoot, name), { isFresh, backup });
+  }
   const shape = isFresh ? await removeOld(context, name, requested) : requested;
   const existing = openForUp(context.stateRoot, name, shape);
-  if (!isFresh) await checkModule(shape, existing, backup);
+  if (!isFresh) await checkModule(shape, existing, { isFresh, backup });
   if (existing !== null) {
     checkRestoreFits(existing, backup);
     await moveSidePorts(existing, shape);

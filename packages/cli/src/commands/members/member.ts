@@ -13,7 +13,7 @@ import {
 } from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { HEALTH_TONES } from "../../cluster/reports/status-table.ts";
-import { checkApp } from "../../local-cluster/processes/check-app.ts";
+import { checkApp, safeDepth } from "../../local-cluster/processes/check-app.ts";
 import type { Painter } from "../../output/colors.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Table } from "../../output/table.ts";
@@ -121,7 +121,7 @@ async function replaceLocal(
   using _held = await lock(context, cluster.name, null);
   cluster.reload();
   cluster.node(id);
-  await checkApp(cluster.file.app);
+  await checkApp(cluster.file.app, safeDepth(cluster.nodes()));
   await shrinkByOne(context, cluster, id, { ...KEEP_DATA, force: flags.force });
   const grown = await growByOne(context, cluster, null, ADD_AND_WAIT);
   context.printer.document("ReplaceResult", { id, withId: grown.id });

@@ -1,38 +1,70 @@
-import { execFile, type ExecFileException } from "node:child_process";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { daemonEnvironment, daemonProgram } from "./node-process.ts";
+import { onFile } from "../../shell/file-failure.ts";
+import { daemonEnvironment } from "./node-process.ts";
+import type { LocalNodeReport } from "./node-report.ts";
 
 const TIMEOUT_MS = 60_000;
-/** The daemon requires these settings. A check opens neither the directory nor the port. */
-const PLACEHOLDERS = [
-  "--name=n1",
-  "--data-dir=n1",
-  "--cluster-id=check",
-  "--initial-cluster=n1=127.0.0.1:1",
-];
+/** A module may name its files after the daemon's flags, so it gets those of a node that does not exist. */
+const NODE_ARGUMENTS = ["--name", "n0", "--data-dir", "data", "--cluster-id", "check"];
+
+/** `link` checks the syntax and the imports. `run` also creates the application, as a starting node does. */
+type CheckDepth = "link" | "run";
+
+interface ModuleFault {
+  readonly problem: string;
+  readonly remedy: string;
+}
 
 /**
- * Has a daemon check the module of `--app`, before any node is stopped or any data is touched.
- *
- * @throws CommandError `usage`, with `remedies` after the daemon's own.
+ * How far a module can be checked beside these nodes. Several local nodes already run it side by side,
+ * so one more instance is harmless. A lone node's module may reset a file that the node is using.
  */
-export async function checkApp(app: string | undefined, remedies: string[] = []): Promise<void> {
-  if (app === undefined) return;
-  const args = [...daemonProgram(), "--check-config", ...PLACEHOLDERS, `--app=${app}`];
-  // The nodes do not run in the user's directory either.
-  const options = { cwd: tmpdir(), env: daemonEnvironment(), timeout: TIMEOUT_MS };
-  const [error, , stderr] = await new Promise<[ExecFileException | null, string, string]>(
-    (resolve) => execFile(process.execPath, args, options, (...ended) => resolve(ended)),
-  );
-  if (error === null) return;
-  if (error.killed === false) throwIfInterrupted(error.signal);
-  const [, problem = `${app} could not be checked`, remedy = "run it with node"] =
-    /^ {2}app: (.*)\n {4}try: (.*)$/mu.exec(stderr) ?? [];
-  throw new CommandError("usage", problem, {
-    why: ["nothing was started, stopped or deleted"],
-    try: [remedy, ...remedies],
-  });
+export function safeDepth(nodes: readonly LocalNodeReport[]): CheckDepth {
+  return nodes.length === 1 && nodes[0]?.state !== "down" ? "link" : "run";
+}
+
+/**
+ * Checks the module of `--app` in a process of its own.
+ *
+ * @throws CommandError `usage`, with `remedies` after the one for the module.
+ */
+export async function checkApp(
+  app: string | undefined,
+  depth: CheckDepth,
+  remedies: string[] = [],
+  why = "nothing was started, stopped or deleted",
+): Promise<void> {
+  const fault = app === undefined ? null : await findFault(app, depth);
+  if (fault === null) return;
+  throw new CommandError("usage", fault.problem, { why: [why], try: [fault.remedy, ...remedies] });
+}
+
+async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | null> {
+  const program = fileURLToPath(import.meta.resolve("#lab"));
+  // Like each node, the check has a working directory of its own.
+  const cwd = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-check-")));
+  try {
+    const child = spawn(process.execPath, [program, "check-app", app, depth, ...NODE_ARGUMENTS], {
+      cwd,
+      env: daemonEnvironment(),
+      stdio: ["ignore", "ignore", "ignore", "ipc"],
+      timeout: TIMEOUT_MS,
+      killSignal: "SIGKILL",
+    });
+    let fault = { problem: `${app} could not be checked`, remedy: "run it with node" };
+    child.on("message", (message: { fault?: ModuleFault }) => (fault = message.fault ?? fault));
+    await once(child, "close");
+    if (!child.killed) throwIfInterrupted(child.signalCode);
+    return child.exitCode === 0 ? null : fault;
+  } finally {
+    rmSync(cwd, { recursive: true, force: true });
+  }
 }

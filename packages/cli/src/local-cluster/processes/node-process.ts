@@ -47,7 +47,7 @@ const CONFLICT_EXIT_CODE = 9;
 export const NODE_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
 
 /** The Node.js arguments that precede the daemon's own. */
-export function daemonProgram(): string[] {
+function daemonProgram(): string[] {
   return [...NODE_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
 }
 
