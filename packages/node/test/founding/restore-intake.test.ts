@@ -54,6 +54,12 @@ test("restore: an application's state needs memory twice, and the store's does n
   const backup = { sizeBytes: 200 * 2 ** 20, keys: 0 };
   const withApplication = { ...backup, applicationBytes: backup.sizeBytes };
   assert.equal(refuseForMemory(backup, 512 * 2 ** 20), null);
-  assert.match(refuseForMemory(withApplication, 512 * 2 ** 20) ?? "", /at least 560 MiB/u);
-  assert.equal(refuseForMemory(withApplication, 560 * 2 ** 20), null);
+  assert.match(refuseForMemory(withApplication, 512 * 2 ** 20) ?? "", /at least 528 MiB/u);
+  assert.equal(refuseForMemory(withApplication, 528 * 2 ** 20), null);
+});
+
+test("restore: an application's state of 100 MiB needs no more memory than in release 0.4", () => {
+  const backup = { sizeBytes: 100 * 2 ** 20, applicationBytes: 100 * 2 ** 20, keys: 0 };
+  assert.equal(refuseForMemory(backup, 337 * 2 ** 20), null);
+  assert.match(refuseForMemory(backup, 336 * 2 ** 20) ?? "", /at least 337 MiB/u);
 });

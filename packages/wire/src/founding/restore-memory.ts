@@ -4,8 +4,11 @@ const MIB = 1024 * 1024;
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
 const KEY_BYTES = 64;
-/** An application builds its state from the saved bytes, so both exist at once. The node is idle then. */
-const IDLE_BYTES = 160 * MIB;
+/**
+ * An application builds its state from the saved bytes, so both exist at once. The node is idle then, and
+ * needs under 96 MiB. A larger margin would refuse states of about 100 MiB, which release 0.4 restores.
+ */
+const IDLE_BYTES = 128 * MIB;
 
 /**
  * Why a node with this memory limit cannot load the backup, or null if it can. The text completes a
