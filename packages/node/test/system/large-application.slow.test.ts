@@ -72,6 +72,8 @@ test(
     };
     const isLevel = (all: Report[]): boolean => new Set(all.map(({ digest }) => digest)).size === 1;
     await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 1));
+    // The log is cut only once a saved snapshot is durable and checked. Until then, d would replay it.
+    await sendUntil((all) => all.slice(0, 3).every(({ firstLogIndex }) => firstLogIndex > 1));
     await client.changeMembers({ kind: "add", id: "d", address: d, asLearner: true }, PATIENT);
     await sendUntil((all) => isLevel(all) || all.some(({ loads }) => loads > 1));
     await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 2));

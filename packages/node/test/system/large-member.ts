@@ -9,6 +9,7 @@ export interface Report {
   readonly longestPauseMs: number;
   readonly saves: number;
   readonly loads: number;
+  readonly firstLogIndex: number;
   readonly term: number;
   readonly digest: number;
 }
@@ -50,11 +51,13 @@ const delays = monitorEventLoopDelay();
 delays.enable();
 
 function report(): void {
+  const { currentTerm, firstLogIndex } = node.status();
   process.send?.({
     peakBytes: process.resourceUsage().maxRSS * 1024,
     stateBytes: pages.length * PAGE_BYTES,
     longestPauseMs: Math.round(delays.max / 1e6),
-    term: node.status().currentTerm,
+    term: currentTerm,
+    firstLogIndex,
     saves,
     loads,
     digest,
