@@ -1,4 +1,3 @@
-import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SIMULATED_APPLICATION_MUTANTS } from "../../mutants/catalogue/applications.ts";
 import type { Mutant } from "../../mutants/mutant.ts";
@@ -17,7 +16,6 @@ const TORN_SNAPSHOT: Mutant = {
 
 for (const mutant of [TORN_SNAPSHOT, ...SIMULATED_APPLICATION_MUTANTS]) {
   test(`runs with applications find ${mutant.name}`, async (t) => {
-    const found = await firstBrokenSeed(t, mutant, "applications");
-    assert.match(found, /^seed \d+ broke "(?!No Exception)/u);
+    await firstBrokenSeed(t, mutant, "applications", /^(?!No Exception)/u);
   });
 }

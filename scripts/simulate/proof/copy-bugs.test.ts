@@ -7,8 +7,7 @@ const SEEDS_OF_NPM_TEST = 20;
 
 for (const mutant of SIMULATED_COPY_MUTANTS) {
   test(`runs with copies find ${mutant.name}`, async (t) => {
-    const found = await firstBrokenSeed(t, mutant, "copies");
-    const seed = Number(/^seed (\d+) broke "/u.exec(found)?.[1]);
-    assert.ok(seed <= SEEDS_OF_NPM_TEST, `not found within the seeds of npm test: ${found}`);
+    const seed = await firstBrokenSeed(t, mutant, "copies", /./u);
+    assert.ok(seed <= SEEDS_OF_NPM_TEST, `not found within the seeds of npm test: seed ${seed}`);
   });
 }

@@ -7,8 +7,7 @@ import { firstBrokenSeed } from "./mutant-runs.ts";
 const VIOLATIONS = {
   "etcd-write-is-retried-without-a-session": "Exactly Once",
   "etcd-write-in-doubt-moves-to-a-new-session": "Exactly Once",
-  // Each retry also abandons a slot, and the seed decides which of the two shows first.
-  "etcd-retry-takes-a-new-serial": "(Exactly Once|Nothing Leaks)",
+  "etcd-retry-takes-a-new-serial": "Exactly Once",
   "etcd-write-in-doubt-gets-a-definite-error": "Honest Outcomes",
   "etcd-follower-reads-behind-its-own-replies": "Fresh Reads",
   "etcd-failed-write-keeps-its-slot": "Nothing Leaks",
@@ -20,7 +19,6 @@ for (const [name, invariant] of Object.entries(VIOLATIONS)) {
   test(`runs with etcd's clients find ${name}`, async (t) => {
     const mutant = MUTANTS.find((one) => one.name === name);
     assert.ok(mutant !== undefined);
-    const found = await firstBrokenSeed(t, mutant, "etcd");
-    assert.match(found, new RegExp(`^seed \\d+ broke "${invariant}"`, "u"));
+    await firstBrokenSeed(t, mutant, "etcd", new RegExp(`^${invariant}$`, "u"));
   });
 }

@@ -1,7 +1,11 @@
-/** Prints the first of some runs of one kind that breaks an invariant. A mutant is planted by the caller. */
+/**
+ * Prints the first of some runs of one kind that breaks an expected invariant, after those that
+ * broke another. A mutant is planted by the caller.
+ */
 import { InvariantViolation, simulate, simulateCopies, simulateLateVolumes } from "@quorate/sim";
 
 const overrides = { [process.argv[3] ?? "applications"]: true };
+const expected = new RegExp(process.argv[4] ?? "", "u");
 
 async function failureOf(seed: number): Promise<{ invariant: string; message: string } | null> {
   const run = { copies: simulateCopies, volumes: simulateLateVolumes }[process.argv[3] ?? ""];
@@ -18,6 +22,11 @@ async function failureOf(seed: number): Promise<{ invariant: string; message: st
 for (let seed = 1; seed <= Number(process.argv[2]); seed++) {
   const failure = await failureOf(seed);
   if (failure === null) continue;
-  process.stdout.write(`seed ${seed} broke "${failure.invariant}": ${failure.message}`);
+  const summary = `seed ${seed} broke "${failure.invariant}"`;
+  if (!expected.test(failure.invariant)) {
+    process.stdout.write(`skipped: ${summary}\n`);
+    continue;
+  }
+  process.stdout.write(`${summary}: ${failure.message}`);
   break;
 }

@@ -8,9 +8,8 @@ const SEEDS_MAX = 30;
 
 for (const mutant of OUTAGE_MUTANTS) {
   test(`runs with applications find ${mutant.name} within ${SEEDS_MAX} seeds`, async (t) => {
-    const found = await firstBrokenSeed(t, mutant, "applications");
-    const [, seed] =
-      /^seed (\d+) broke "(?:Leases Last|One History|Mirrors Match)"/u.exec(found) ?? [];
-    assert.ok(Number(seed) <= SEEDS_MAX, found);
+    const expected = /^(?:Leases Last|One History|Mirrors Match)$/u;
+    const seed = await firstBrokenSeed(t, mutant, "applications", expected);
+    assert.ok(seed <= SEEDS_MAX, `first found by seed ${seed}`);
   });
 }
