@@ -36,7 +36,7 @@ const FOREIGN = {
   ],
   profiling: ["--perf-basic-prof", "--interpreted-frames-native-stack", "--no-children"],
   npm: ["--allow-git", "--ignore-scripts", "--include", "--omit"],
-  esbuild: ["--bundle", "--external", "--outfile", "--platform"],
+  esbuild: ["--banner", "--bundle", "--external", "--outfile", "--platform"],
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
   deployment: ["--build", "--entrypoint", "--from-file", "--now", "--rm"],
   compose: ["--force-recreate", "--no-deps"],
