@@ -17,7 +17,7 @@ export function limitsPage(): string {
   );
   return `# Limits
 
-These limits are the same on every node, and no setting changes them. The last two columns give the
+These limits are the same on every node, and only \`max-txn-ops\` is a setting. The last two columns give the
 error code or gRPC status of a request beyond the limit, or what the node does instead. A dash means
 that the API cannot reach the limit. A refused request changes nothing.
 
