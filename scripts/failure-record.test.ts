@@ -77,7 +77,7 @@ test(
 );
 
 test(
-  "FailureRecord: copies the sources of a tree without git, also inside another repository",
+  "FailureRecord: copies the sources of a tree without git, even if it is inside another repository",
   { skip },
   (t) => {
     const [alone, outer] = [new Tree(t), new Tree(t)];

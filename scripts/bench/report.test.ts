@@ -18,7 +18,7 @@ function measured(system: string, round: number, perSecond: number): Measurement
   return { system, workload: "put-1", round, figures, costs };
 }
 
-test("bench: a ratio is the median of those of each round, not of two medians", () => {
+test("bench: a ratio is the median of the per-round ratios, not the ratio of two medians", () => {
   // The machine was slow in the second round, for both.
   const ours = [measured("a", 1, 300), measured("a", 2, 60), measured("a", 3, 330)];
   const theirs = [measured("b", 1, 100), measured("b", 2, 30), measured("b", 3, 110)];
@@ -27,7 +27,7 @@ test("bench: a ratio is the median of those of each round, not of two medians", 
   assert.match(text, /\n {2}a to b: 3\.00$/u);
 });
 
-test("bench: a loss is clear where every round shows it", () => {
+test("bench: a workload counts as a loss only if it is clearly slower in every round", () => {
   const others = [measured("b", 1, 100), measured("b", 2, 100), measured("a", 1, 50)];
   assert.deepEqual(lossesOf([...others, measured("a", 2, 80)], "a", "b"), ["put-1"]);
   assert.deepEqual(lossesOf([...others, measured("a", 2, 95)], "a", "b"), []);
@@ -76,7 +76,7 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
   ]);
 });
 
-test("bench: the ratio of two followers depends on neither their places nor the machine's speed", () => {
+test("bench: the cost ratio of two followers cancels out their position and the machine's speed", () => {
   // The second place costs a fifth more, and the machine is half as fast in the second round.
   const judged = (ourCost: number) =>
     judgeFollowers(

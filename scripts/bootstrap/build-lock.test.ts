@@ -20,7 +20,7 @@ function lockPath(t: TestContext): string {
 
 const neverWaits = (): never => assert.fail("nobody holds it");
 
-test("build lock: a second run waits until the first one gives it back", async (t) => {
+test("build lock: a second run waits until the first run releases the lock", async (t) => {
   const path = lockPath(t);
   const order: string[] = [];
   const release = await takeLock(path, neverWaits);
@@ -37,7 +37,7 @@ test("build lock: a second run waits until the first one gives it back", async (
   assert.deepEqual(order, ["second waits", "first ends", "second runs"]);
 });
 
-test("build lock: of a run that has ended it is taken over, though its process id is in use again", async (t) => {
+test("build lock: an exited process's lock is taken over, even if its process id has been reused", async (t) => {
   if (process.platform !== "linux") {
     t.skip("only Linux tells when a process was started");
     return;
@@ -51,7 +51,7 @@ test("build lock: of a run that has ended it is taken over, though its process i
   release();
 });
 
-test("build lock: one that nobody can judge is taken over when its holder has fallen silent", async (t) => {
+test("build lock: a lock whose holder cannot be checked is taken over after a period of inactivity", async (t) => {
   const path = lockPath(t);
   for (const text of ["", "1", JSON.stringify({ pid: 1, start: "1", place: "elsewhere" })]) {
     writeFileSync(path, text);

@@ -36,35 +36,35 @@ const DAMAGE: Readonly<Record<string, (root: string) => void>> = {
   "a truncated file": (root) => fs.truncateSync(join(root, "out/bin/tool"), 3),
   "a lost executable bit": (root) => fs.chmodSync(join(root, "out/bin/tool"), 0o644),
   "a half-written inventory": (root) => fs.truncateSync(join(root, "saved.json"), 20),
-  "a link to another place": (root) => {
+  "a changed symlink target": (root) => {
     fs.unlinkSync(join(root, "out/link"));
     fs.symlinkSync("../", join(root, "out/link"));
   },
 };
 
 for (const [name, damage] of Object.entries(DAMAGE)) {
-  test(`inventory: ${name} is detected`, (t) => {
+  test(`build inventory: ${name} is detected`, (t) => {
     const { root, inventory } = finishStep(t);
     damage(root);
     assert.equal(inventory.isIntact("v1"), false);
   });
 }
 
-test("inventory: a step is repeated after its inputs changed or it was interrupted", (t) => {
+test("build inventory: a step is repeated if its inputs changed or it was interrupted", (t) => {
   const { inventory } = finishStep(t);
   assert.equal(inventory.isIntact("v2"), false);
   inventory.discard();
   assert.equal(inventory.isIntact("v1"), false);
 });
 
-test("inventory: a copy with an additional file is intact", (t) => {
+test("build inventory: a copied output folder with an extra file still counts as intact", (t) => {
   const copy = join(temporaryFolder(t), "a copy");
   fs.cpSync(finishStep(t).root, copy, { recursive: true, verbatimSymlinks: true });
   fs.writeFileSync(join(copy, "out/.DS_Store"), "");
   assert.ok(new Inventory(copy, "saved.json").isIntact("v1"));
 });
 
-test("inventory: when sizes are ignored, a file may be rewritten but not emptied", (t) => {
+test("build inventory: when sizes are ignored, a file may be rewritten but not emptied", (t) => {
   const { root, inventory } = finishStep(t, { ignoresSizes: true });
   fs.writeFileSync(join(root, "out/bin/tool"), "a longer program");
   assert.ok(inventory.isIntact("v1"));

@@ -34,7 +34,7 @@ function makeClone(t: TestContext) {
   return { root, write, node: join(root, "node_modules/.bin/node") };
 }
 
-test("setup: another Node.js replaces the pinned one only while that cannot run", (t) => {
+test("setup: another Node.js is used only while the pinned Node.js cannot run", (t) => {
   const { root, write, node } = makeClone(t);
   write(PINNED, NO_LOADER);
   const suitable = write("new/node", working(24));
@@ -65,7 +65,7 @@ test("setup: without a usable Node.js, the error names what is missing and no li
   }
 });
 
-test("setup: the check before npm's scripts removes the clone's node only if it cannot run", (t) => {
+test("setup: check-node.sh removes node_modules/.bin/node only if that binary cannot run", (t) => {
   const { root, write, node } = makeClone(t);
   const survives = (program: string): boolean => {
     write("node_modules/.bin/node", program);

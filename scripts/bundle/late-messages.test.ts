@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { withLateMessages } from "./late-messages.ts";
 
-test("bundle: an assertion fails as in the source, and makes its message only then", () => {
+test("bundle: a rewritten assertion builds its message only when it fails", () => {
   const code = withLateMessages(
     "one.ts",
     "// §5.3 ≪\nif (n > 0) assert(n > 1 ? false : true, `entry ${print(n)}`); else print(0);",

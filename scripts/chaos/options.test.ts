@@ -5,7 +5,7 @@ import { FAULTS } from "./fault-kinds.ts";
 import { FAULT_KINDS } from "./faults/fault.ts";
 import { readOptions } from "./options.ts";
 
-test("chaos options: without any, five minutes of everything on five nodes", () => {
+test("chaos options: the default is five minutes of all fault kinds on five nodes", () => {
   const options = readOptions([]);
   assert.equal(options?.durationMs, 300_000);
   assert.equal(options.nodes, 5);
@@ -13,7 +13,7 @@ test("chaos options: without any, five minutes of everything on five nodes", () 
   assert.equal(options.keep, null);
 });
 
-test("chaos options: an invalid number or kind is refused by name", () => {
+test("chaos options: an invalid number or fault kind is named in the usage error", () => {
   for (const [args, message] of [
     [["--minutes", "soon"], /--minutes is soon/u],
     [["--minutes", "0"], /--minutes is 0/u],
@@ -28,7 +28,7 @@ test("chaos options: an invalid number or kind is refused by name", () => {
   }
 });
 
-test("chaos: every kind has a fault, and the faults' names are unique", () => {
+test("chaos: every fault kind has an implementation, and fault names are unique", () => {
   assert.deepEqual([...new Set(FAULTS.map(({ kind }) => kind))].toSorted(), FAULT_KINDS.toSorted());
   const names = FAULTS.map(({ kind, shape }) => `${kind} ${shape}`);
   assert.equal(new Set(names).size, names.length);

@@ -10,7 +10,7 @@ assert.ok(one !== undefined && leader !== undefined);
 const fired = { kind: "fired", effect: "" } as const;
 const idle = { kind: "idle", why: "" } as const;
 
-test("chaos: a kind is silent until one of its shapes has taken effect", () => {
+test("chaos: a fault kind is reported as ineffective until one of its variants takes effect", () => {
   assert.deepEqual(silentFaults(PAUSES, []).ofSilentKinds, PAUSES);
   const records = [{ fault: leader, outcome: idle }];
   assert.deepEqual(silentFaults(PAUSES, records).ofSilentKinds, PAUSES);
@@ -18,7 +18,7 @@ test("chaos: a kind is silent until one of its shapes has taken effect", () => {
   assert.deepEqual(seen, { ofSilentKinds: [], shapes: [] });
 });
 
-test("chaos: a shape that is injected three times without effect is silent", () => {
+test("chaos: a fault variant is reported as ineffective after three injections without effect", () => {
   const miss = { fault: leader, outcome: idle };
   const hit = { fault: one, outcome: fired };
   assert.deepEqual(silentFaults(PAUSES, [hit, miss, miss]).shapes, []);

@@ -9,13 +9,13 @@ import { FuzzRun } from "./fuzz-run.ts";
 
 const { run, start } = script("fuzz");
 
-test("fuzz: one input is tried again by its command", async () => {
+test("fuzz: --input replays a single input against a target", async () => {
   const { stdout, code } = await run("--target", "hellos", "--input", "91");
   assert.equal(stdout, "hellos: no failure\n");
   assert.equal(code, 0);
 });
 
-test("fuzz: a target that there is not is not understood", async () => {
+test("fuzz: an unknown target exits with code 2", async () => {
   const args = ["--target", "everything", "--workers", "1", "--json"];
   const { stdout, code } = await run(...args);
   assert.equal(code, 2, stdout);
@@ -29,12 +29,12 @@ for (const args of [
   ["--target", "frames", "--input", "@/nowhere"],
   ["--fast"],
 ]) {
-  test(`fuzz: ${args.join(" ")} is not understood`, () => {
+  test(`fuzz: ${args.join(" ")} is a usage error`, () => {
     assert.throws(() => parseArguments(args), UsageError);
   });
 }
 
-test("fuzz: an input that never ends is named, and its thread is ended", async () => {
+test("fuzz: an input that hangs is reported, and its worker thread is terminated", async () => {
   const found: string[] = [];
   const fuzzing = new FuzzRun({
     seed: "hang",
@@ -50,7 +50,7 @@ test("fuzz: an input that never ends is named, and its thread is ended", async (
   assert.deepEqual(found, ["hanging does not end within 2 s: 0701"]);
 });
 
-test("fuzz: Ctrl-C prints what was tried so far and exits 130", async () => {
+test("fuzz: Ctrl-C prints the results so far and exits with code 130", async () => {
   const child = start("--target", "hellos", "--workers", "1");
   const stdout = text(child.stdout);
   await once(child.stderr, "data");

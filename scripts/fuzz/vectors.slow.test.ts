@@ -16,7 +16,7 @@ const targets = await makeTargets([]);
 countAllocations();
 
 for (const target of targets) {
-  test(`fuzz: ${target.name}: no sound input breaks anything, and no changed one`, async () => {
+  test(`fuzz: target ${target.name} handles its seed inputs and their mutations without a failure`, async () => {
     const fuzzer = new Fuzzer(target, "1");
     const changed = target.name === "storage" ? DATABASE_INPUTS : INPUTS;
     while (fuzzer.figures.executions < target.seeds.length + changed) {
@@ -28,7 +28,7 @@ for (const target of targets) {
 }
 
 for (const { target: name, was, input } of FUZZ_VECTORS) {
-  test(`fuzz: ${name} bears what it once did not: ${was}`, async () => {
+  test(`fuzz: target ${name} no longer has this bug: ${was}`, async () => {
     const target = targets.find((each) => each.name === name);
     assert.ok(target !== undefined);
     const bytes = parseInput(input);

@@ -11,12 +11,12 @@ export interface FuzzVector {
 export const FUZZ_VECTORS: readonly FuzzVector[] = [
   {
     target: "storage",
-    was: "the last entry was lost in silence among the rows that a snapshot replaced",
+    was: "a corrupted last log entry was silently dropped as compacted",
     input: "0444f5b8d21c",
   },
   {
     target: "core",
-    was: "a follower went over to a second leader of the term",
+    was: "a follower accepted a second leader in the same term",
     input:
       "1200a0981403a26e3314000000c4940000008c8d314ab50000000000000015000000000000000301" +
       "020100000000000000000000056b65792d3063322d31392d2d2d2d2d2d2d2d2d2d2d2d2d2d2d2d2d" +
@@ -26,19 +26,19 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "core",
-    was: "a server in the last term that there is campaigned for one that cannot be encoded",
+    was: "a server at the maximum term campaigned, and overflowed the term",
     input: "1100119610cb433fffffffffffffa26e320000c20807070708",
   },
   {
     target: "history",
-    was: "minus zero was another time once it was written",
+    was: "a timestamp of -0 changed when it was encoded",
     input: Buffer.from(
       '{"client":"","call":-0,"return":6,"op":{"kind":"get","key":""},"outcome":"fail"}',
     ).toString("hex"),
   },
   {
     target: "snapshot-files",
-    was: "a part of a snapshot was resumed whose length is no whole number any more",
+    was: "a partial snapshot with an invalid length was resumed",
     input:
       "51727465536e6170000000019204cc650000000000000005000000000000010101010000000001f4" +
       "20663662383339363530366164326163333162666536643733666130313535653000000000000000" +
@@ -47,7 +47,7 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "messages",
-    was: "minus zero in an event was another number after a trip",
+    was: "-0 in an event did not survive a round trip",
     input:
       "9342009188a873657175656e636500a46b696e64ab766f74654772616e746564a873657665726974" +
       "79a4696e666fa47465726d00a677616c6c4d73cb0000000000000000ab6d6f6e6f746f6e69634d73" +

@@ -6,7 +6,7 @@ import { readRuleTests } from "../rules/rule-tests.ts";
 import { MUTANTS } from "./catalogue/index.ts";
 import { ROOT } from "./environment.ts";
 
-test("mutants: each has text that stands in its file exactly once, and tests that exist", () => {
+test("mutants: each mutant's search text occurs exactly once in its file, and its test file exists", () => {
   const unfit = MUTANTS.flatMap(({ name, file, find, replace, test: own }) => {
     assert.notEqual(find, replace, name);
     assert.ok(own === undefined || existsSync(join(ROOT, own)), name);
@@ -16,7 +16,7 @@ test("mutants: each has text that stands in its file exactly once, and tests tha
   assert.deepEqual(unfit, []);
 });
 
-test("mutants: each rule and row that has tests is broken", async () => {
+test("mutants: every documented rule that has tests also has a mutant", async () => {
   const names = [...(await readRuleTests()).keys()];
   const broken = new Set(MUTANTS.flatMap(({ rule }) => (rule === "store" ? [] : [String(rule)])));
   assert.deepEqual([...broken].sort(), names.sort());

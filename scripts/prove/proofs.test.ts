@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { PROOFS } from "./proofs.ts";
 
-test("proofs: the scheduled workflow has a job for each", () => {
+test("proofs: the scheduled CI workflow has a job for every proof", () => {
   const workflow = readFileSync(
     new URL("../../.github/workflows/proofs.yml", import.meta.url),
     "utf8",

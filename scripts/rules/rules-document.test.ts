@@ -26,7 +26,7 @@ const TESTS = new Map([
 ]);
 const placeOf = (symbol: string, file: string): string => (symbol === "vote" ? "src/new.ts" : file);
 
-test("rules: each item gets the files of its tests, and links to where its code is now", () => {
+test("rules document: each rule gets links to its test files and to the current location of its code", () => {
   const { text, faults } = draftFrom(DOCUMENT, TESTS, placeOf);
   const tests = "- Tests: [raft/vote](../../packages/node/test/raft/vote.test.ts)";
   assert.deepEqual(faults, []);
@@ -39,7 +39,7 @@ test("rules: each item gets the files of its tests, and links to where its code 
   assert.equal(draftFrom(text, TESTS, placeOf).text, text);
 });
 
-test("rules: a link that is too long for the line of its list is written once", () => {
+test("rules document: a link that wraps to the next line is not duplicated on regeneration", () => {
   const file = `packages/node/test/clients/${"long-".repeat(8)}name.test.ts`;
   const tests = new Map([...TESTS, ["1", [{ ...TEST, file }]]]);
   const { text } = draftFrom(DOCUMENT, tests, placeOf);
@@ -47,7 +47,7 @@ test("rules: a link that is too long for the line of its list is written once", 
   assert.equal(draftFrom(text, tests, placeOf).text, text);
 });
 
-test("rules: what has no test, no code or no rule is told", () => {
+test("rules document: a rule without tests or code, and a test tagged with an unknown rule, are reported", () => {
   const faultsOf = (document: string, tests = TESTS): number =>
     draftFrom(document, tests, placeOf).faults.length;
   assert.equal(faultsOf(DOCUMENT.replace("   - Not yet: a test.\n", "")), 1);
@@ -57,7 +57,7 @@ test("rules: what has no test, no code or no rule is told", () => {
   assert.equal(draftFrom(DOCUMENT, TESTS, () => null).faults.length, 2);
 });
 
-test("rules: a test has the tag in the line above it, what is no test has it for its file", () => {
+test("rules document: a tag applies to the test on the next line, or otherwise to the whole file", () => {
   const tag = "// Rules: ";
   const source = `${tag}4, S5\ntest(\n  \`Vote: \${one} "x"\`, f);\n${tag}40\ncontract("x", f);\n`;
   assert.deepEqual(tagsIn(source), [

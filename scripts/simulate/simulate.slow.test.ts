@@ -21,7 +21,7 @@ function savedBy(t: TestContext, output: string): string {
   return readFileSync(join(folder, "failures.txt"), "utf8");
 }
 
-test("simulate: a smaller run of a seed is the same every time", async () => {
+test("simulate: a seed run with reduced faults and sizes is deterministic", async () => {
   const args = ["--seed", "42", "--without", "drop,crash,changes", "--safety-ms", "600"];
   const { stdout, code } = await run(...args, "--nodes", "3", "--json");
   assert.equal(code, 0, stdout);
@@ -47,7 +47,7 @@ test("simulate: Ctrl-C prints what was found so far and exits 130", async (t) =>
   assert.match(savedBy(t, await stdout), /^commit .*replay it: npm run simulate -- --seed \d/msu);
 });
 
-test("simulate: a seed that ends its thread is saved with its commit and its command", async (t) => {
+test("simulate: a seed that crashes its worker thread is saved with the commit and the replay command", async (t) => {
   const environment = await TryEnvironment.open({
     rule: "store",
     name: "thread-exits",
@@ -68,7 +68,7 @@ test("simulate: a seed that ends its thread is saved with its commit and its com
   assert.match(saved, /^replay it: npm run simulate -- --seed 5 --permissions$/mu);
 });
 
-test("simulate: Ctrl-C leaves no folder of a run that it ended", async () => {
+test("simulate: Ctrl-C removes the temporary folders of the interrupted runs", async () => {
   const parent = dirname(makeSimulationFolder());
   removeOwnSimulationFolders();
   const child = start("--storage", "sqlite", "--seeds", "100000", "--workers", "1");
@@ -95,12 +95,12 @@ for (const args of [
   ["--fast"],
   ["stray"],
 ]) {
-  test(`simulate: ${args.join(" ")} is not understood`, () => {
+  test(`simulate: ${args.join(" ")} is a usage error`, () => {
     assert.throws(() => parseArguments(args), UsageError);
   });
 }
 
-test("simulate: what is not understood ends with exit code 2", async () => {
+test("simulate: a usage error exits with code 2", async () => {
   const { stdout, stderr, code } = await run("--minutes", "-1");
   assert.equal(code, 2);
   assert.equal(stdout, "");

@@ -14,11 +14,11 @@ function throughHead(program: string): string {
   return execFileSync("sh", ["-c", pipeline, process.execPath, source], { encoding: "utf8" });
 }
 
-test("a closed pipe: what only prints ends without a word", () => {
+test("closed stdout pipe: a script that only prints exits silently", () => {
   assert.equal(throughHead(""), "a line\n");
 });
 
-test("a closed pipe: what runs ends as after Ctrl-C", () => {
+test("closed stdout pipe: a long-running script shuts down as after Ctrl-C", () => {
   const running = `const running = setInterval(() => {}, 1000);
     process.on("SIGINT", () => { clearInterval(running); writeSync(3, "in order\\n"); });`;
   const lines = throughHead(running).trim().split("\n");

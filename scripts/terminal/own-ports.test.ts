@@ -6,7 +6,7 @@ import { freePorts } from "@quorate/testkit/free-ports";
 import { requireFreePorts } from "./own-ports.ts";
 import { script } from "./run-script.ts";
 
-test("a measurement needs free ports, and sends nothing to a server that holds one", async (t) => {
+test("a measurement script exits if its port is in use, without sending anything to that port", async (t) => {
   const [port] = await freePorts(1);
   await requireFreePorts(port, 1);
   let bytes = 0;

@@ -17,7 +17,7 @@ function start(env: NodeJS.ProcessEnv) {
   return JSON.parse(execFileSync(process.execPath, args, { env, encoding: "utf8" }));
 }
 
-test("private environment: an operator's variables, home and proxy reach only downloads", (t) => {
+test("private environment: the user's variables, home and proxy are hidden from tests but kept for downloads", (t) => {
   const kept = { PATH: "/opt/tools", TMPDIR: temporaryFolder(t), QUORATE_SEED: "7" };
   const removed = {
     QUORATE_CONFIG: "prod/quorate.json",
@@ -50,7 +50,7 @@ test("private environment: a child keeps the variables that its test gives it", 
   );
 });
 
-test("private environment: it is the first import of every proof and of the benchmark", () => {
+test("private environment: every proof script and the benchmark import the module first", () => {
   for (const script of ["bench.ts", ...PROOFS.map(({ whole }) => whole.command[0] ?? "")]) {
     const source = readFileSync(join(import.meta.dirname, "..", script), "utf8");
     assert.equal(/^import .*/mu.exec(source)?.[0], `import "${MODULE}";`, script);

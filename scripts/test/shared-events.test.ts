@@ -19,7 +19,7 @@ function ended(
 
 const ofFile = (name: string) => ({ name, file: SHARED_PROCESS, nesting: 0 });
 
-test("shared process: reports the tests of a file, but not the file", () => {
+test("shared test process: reports a file's tests, but not the suite that wraps the file", () => {
   const events = new SharedEvents(FILES);
   const inner = { name: "a claim", file: "/one.test.ts", nesting: 1 };
   const reported = events.translate(ended("test:fail", inner, { type: "test" }));
@@ -30,7 +30,7 @@ test("shared process: reports the tests of a file, but not the file", () => {
   assert.equal(events.unloadable, 0);
 });
 
-test("shared process: a file that does not load, and one that ends its process, are named", () => {
+test("shared test process: reports a file that fails to load and a file that exits the process", () => {
   const events = new SharedEvents(FILES);
   const suite = { type: "suite", failureType: "testCodeFailure" } as const;
   const unloadable = ended("test:fail", ofFile("one.test.ts"), suite);
@@ -43,7 +43,7 @@ test("shared process: a file that does not load, and one that ends its process, 
   assert.match(failure.data.name, /was ended in other\.test\.ts$/u);
 });
 
-test("shared process: its own error output is reported", () => {
+test("shared test process: the process's stderr is passed on", () => {
   const event: TestEvent = { type: "test:stderr", data: { file: SHARED_PROCESS, message: "why" } };
   assert.equal(new SharedEvents(FILES).translate(event), event);
 });

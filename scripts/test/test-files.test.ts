@@ -12,27 +12,27 @@ const MAIN = "packages/node/test/new-folder/new.test.ts";
 const SYSTEM = "packages/cli/test/system/new.test.ts";
 const SLOW = "packages/cli/test/system/new.slow.test.ts";
 
-test("tiers: a new file has one by its path alone", () => {
+test("test tiers: a test file's tier is determined by its path alone", () => {
   assert.deepEqual([FAST, MAIN, SYSTEM, SLOW].map(tierOf), ["fast", "main", "slow", "slow"]);
 });
 
-test("tiers: npm test keeps its three files with real daemons", async () => {
+test("test tiers: npm test includes exactly three system test files", async () => {
   const system = (await findTests()).filter((file) => isSystemTest(file));
   assert.equal(system.filter((file) => tierOf(file) === "main").length, 3);
 });
 
-test("proofs: each part of a path that they name selects a test file", async () => {
+test("proofs: every path filter matches at least one test file", async () => {
   const files = await findTests();
   for (const part of [...LONG, ...BUGS]) assert.ok(files.join("\n").includes(part), part);
 });
 
-test("durations: files are ordered by their last run, or else by their kind", () => {
+test("test durations: files are ordered longest first, by their last duration or else by their kind", () => {
   const files = [FAST, MAIN, SYSTEM, SLOW];
   assert.deepEqual(longestFirst(files, new Map()), [SLOW, SYSTEM, MAIN, FAST]);
   assert.deepEqual(longestFirst(files, new Map([[FAST, 99]])), [FAST, SLOW, SYSTEM, MAIN]);
 });
 
-test("durations: a run updates its own files, keeps the others and drops deleted ones", (t) => {
+test("test durations: saving updates the files that ran, keeps the others and drops deleted files", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-durations-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const [path, one, other] = [join(folder, "table"), import.meta.filename, import.meta.dirname];

@@ -17,17 +17,17 @@ const PERFORMANCE = `
 | the leader is killed | 30 ms |
 `;
 
-test("figures: equal figures pass, wherever the README wraps its lines", () => {
+test("README figures: figures that match the performance page pass, however the lines are wrapped", () => {
   assert.deepEqual(mismatchedFigures(README, PERFORMANCE), []);
 });
 
-test("figures: a figure from another row is reported with both values", () => {
+test("README figures: a figure that differs from the performance page is reported with both values", () => {
   assert.deepEqual(mismatchedFigures(README.replace("83,700", "102,800"), PERFORMANCE), [
     "README.md: claims 102,800 linearizable reads per second, but docs/reference/performance.md has 83,700",
   ]);
 });
 
-test("figures: rewording either page does not disable the check", () => {
+test("README figures: rewording the README or the performance page fails the check instead of disabling it", () => {
   assert.deepEqual(mismatchedFigures(README.replace("writes per", "puts per"), PERFORMANCE), [
     'README.md: no figure for "writes per second"',
   ]);

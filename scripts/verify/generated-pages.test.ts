@@ -4,7 +4,7 @@ import { SETTINGS } from "../../packages/node/src/config/settings.ts";
 import { commandsPage } from "./commands-page.ts";
 import { settingRows } from "./configuration-page.ts";
 
-test("configuration page: a value is the help's placeholder, or the range that the parser accepts", () => {
+test("configuration page: each setting shows its help placeholder or the range that its parser accepts", () => {
   const values = settingRows().map(([, value = ""]) => value);
   for (const [at, [key, { placeholder, parse }]] of Object.entries(SETTINGS).entries()) {
     const range = /^([\d,]+) to ([\d,]+)$/u.exec(values[at] ?? "")?.slice(1);
@@ -18,7 +18,7 @@ test("configuration page: a value is the help's placeholder, or the range that t
   }
 });
 
-test("commands page: a command has its own arguments and flags, and nothing hidden", async () => {
+test("commands page: each command lists only its own arguments and flags, and hidden commands are omitted", async () => {
   const page = await commandsPage();
   const termsOf = (heading: string): string[] => {
     const section = page.split(/^#+ /mu).find((text) => text.startsWith(`${heading}\n`)) ?? "";

@@ -4,7 +4,7 @@ import { collectNames, unknownNames } from "./manual-names.ts";
 
 const names = await collectNames();
 
-test("manual names: what exists is accepted", () => {
+test("names in the manual: existing commands, flags, settings and variables are accepted", () => {
   const text = [
     "`quorate member add n4 a:1 --learner -o json`, `quorated --join`, `npm test -- --long`",
     '`QUORATE_ENDPOINTS`, `data-dir`, `{ "log-level": "warn" }`, `--if-rev`',
@@ -13,7 +13,7 @@ test("manual names: what exists is accepted", () => {
   assert.deepEqual(unknownNames(text.join("\n"), names), []);
 });
 
-test("manual names: each kind of name that does not exist is reported with its line", () => {
+test("names in the manual: an unknown command, flag, setting or variable is reported with its line", () => {
   const text = [
     '`{ "listen-address": "0.0.0.0:7001" }`',
     "`QUORATE_ENDPOINT`, `data-folder`, `--if-revision`",

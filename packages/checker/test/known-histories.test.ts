@@ -89,7 +89,7 @@ const KNOWN: readonly Known[] = [
       C 13 15 get x 1`,
   },
   {
-    name: "Herlihy & Wing 1990: a pending write that was seen cannot be unseen",
+    name: "Herlihy & Wing 1990: a read returns the old value after a pending write was already read",
     isGood: false,
     history: `
       A 0 5 put x 0
@@ -116,7 +116,7 @@ const KNOWN: readonly Known[] = [
       C 11 14 get x 1`,
   },
   {
-    name: "Gibbons & Korach 1997: a backward zone that only reaches into a forward one",
+    name: "Gibbons & Korach 1997: a backward zone that only partly overlaps a forward zone",
     isGood: true,
     history: `
       A 0 5 put x 1
@@ -140,7 +140,7 @@ const KNOWN: readonly Known[] = [
       B 10 12 get x old`,
   },
   {
-    name: "stale read of nothing, after a write was acknowledged",
+    name: "stale read: a key is reported absent after its write was acknowledged",
     isGood: false,
     history: `
       A 0 5 put x 1
@@ -164,7 +164,7 @@ const KNOWN: readonly Known[] = [
       B 7 21 cas x 0 2 ok`,
   },
   {
-    name: "compare-and-set: one of two wins, the loser sees it",
+    name: "compare-and-set: one of two concurrent calls wins, and the loser reads the winner's value",
     isGood: true,
     history: `
       A 0 5 put x 0
@@ -173,7 +173,7 @@ const KNOWN: readonly Known[] = [
       B 22 25 get x 1`,
   },
   {
-    name: "compare-and-set: it fails though the value is what it wants all the time",
+    name: "a compare-and-set fails although the key has the expected value throughout",
     isGood: false,
     history: `
       A 0 5 put x 0
@@ -181,7 +181,7 @@ const KNOWN: readonly Known[] = [
       B 22 25 get x 0`,
   },
   {
-    name: "compare-and-set of unknown end that must have taken effect",
+    name: "a read sees the result of two chained compare-and-sets with unknown outcomes",
     isGood: true,
     history: `
       A 0 5 put x 0
@@ -190,7 +190,7 @@ const KNOWN: readonly Known[] = [
       A 30 35 get x 2`,
   },
   {
-    name: "dirty write: a write that surely failed is read",
+    name: "a read returns the value of a write that definitely failed",
     isGood: false,
     history: `
       A 0 5 put x 1
@@ -198,7 +198,7 @@ const KNOWN: readonly Known[] = [
       C 10 12 get x 2`,
   },
   {
-    name: "a write of unknown end may take effect long after",
+    name: "a write with an unknown outcome takes effect long after its call",
     isGood: true,
     history: `
       A 0 ? put x late
@@ -207,7 +207,7 @@ const KNOWN: readonly Known[] = [
       C 20 22 get x late`,
   },
   {
-    name: "a write of unknown end takes effect once",
+    name: "a write with an unknown outcome takes effect twice",
     isGood: false,
     history: `
       A 0 ? put x late
@@ -217,7 +217,7 @@ const KNOWN: readonly Known[] = [
       C 20 22 get x late`,
   },
   {
-    name: "deleted: resurrected by a lagging node",
+    name: "a deleted key reappears in a later read",
     isGood: false,
     history: `
       A 0 5 put x 1
@@ -226,7 +226,7 @@ const KNOWN: readonly Known[] = [
       C 13 15 get x 1`,
   },
   {
-    name: "porcupine kv: gets that overlap a put see either side of it",
+    name: "porcupine kv: gets concurrent with a put return the old or the new value",
     isGood: true,
     history: `
       A 0 5 put x 1
@@ -236,7 +236,7 @@ const KNOWN: readonly Known[] = [
       C 21 25 get x 2`,
   },
   {
-    name: "porcupine kv: locality, each key is right and the keys are independent",
+    name: "porcupine kv: two independent keys, each with a valid history (locality)",
     isGood: true,
     history: `
       A 0 10 put x 1
@@ -247,7 +247,7 @@ const KNOWN: readonly Known[] = [
       D 11 20 get x 1`,
   },
   {
-    name: "Jepsen register: a cas between two reads of the old value",
+    name: "Jepsen register: a read returns the old value after a cas has completed",
     isGood: false,
     history: `
       A 0 5 put x 3
@@ -257,7 +257,7 @@ const KNOWN: readonly Known[] = [
       C 13 14 get x 3`,
   },
   {
-    name: "Jepsen register: values come again, and that is no stale read",
+    name: "Jepsen register: a read returns an earlier value that was written again",
     isGood: true,
     history: `
       A 0 5 put x 3
@@ -274,7 +274,7 @@ const KNOWN: readonly Known[] = [
       B 0 10 [{"kind":"txn","compares":[{"key":"y","value":null}],"success":[{"kind":"put","key":"x","value":"1"}],"failure":[]},{"succeeded":true}]`,
   },
   {
-    name: "transactions: one of the two saw the other's key",
+    name: "only one of two conflicting transactions succeeds",
     isGood: true,
     history: `
       A 0 10 [{"kind":"txn","compares":[{"key":"x","value":null}],"success":[{"kind":"put","key":"y","value":"1"}],"failure":[]},{"succeeded":true}]
@@ -288,7 +288,7 @@ const KNOWN: readonly Known[] = [
       B 20 30 [{"kind":"txn","compares":[],"success":[{"kind":"get","key":"x"},{"kind":"get","key":"y"}],"failure":[]},{"succeeded":true,"results":[{"value":"1"},{"value":null}]}]`,
   },
   {
-    name: "range: leaves out a key that was there all the time",
+    name: "a range read omits a key that existed throughout the read",
     isGood: false,
     history: `
       A 0 10 put a 1
@@ -296,7 +296,7 @@ const KNOWN: readonly Known[] = [
       B 21 30 [{"kind":"range","from":"a","to":"c"},{"entries":[{"key":"b","value":"1"}]}]`,
   },
   {
-    name: "range: shows two keys that were never there at one time",
+    name: "a range read returns two keys that never existed at the same time",
     isGood: false,
     history: `
       A 0 10 put a 1
@@ -305,7 +305,7 @@ const KNOWN: readonly Known[] = [
       B 5 40 [{"kind":"range","from":"a","to":null},{"entries":[{"key":"a","value":"1"},{"key":"b","value":"1"}]}]`,
   },
   {
-    name: "range: its limit cuts, and what is behind it is not looked at",
+    name: "a range read omits the keys beyond its limit",
     isGood: true,
     history: `
       A 0 10 put a 1
@@ -313,7 +313,7 @@ const KNOWN: readonly Known[] = [
       B 21 30 [{"kind":"range","from":"a","to":null,"limit":1},{"entries":[{"key":"a","value":"1"}]}]`,
   },
   {
-    name: "range: keys out of order",
+    name: "a range read returns keys out of order",
     isGood: false,
     history: `
       A 0 10 put a 1
@@ -321,7 +321,7 @@ const KNOWN: readonly Known[] = [
       B 21 30 [{"kind":"range","from":"a","to":null},{"entries":[{"key":"b","value":"1"},{"key":"a","value":"1"}]}]`,
   },
   {
-    name: "revisions: a conditional put at a revision that is over",
+    name: "a conditional put succeeds with an outdated revision",
     isGood: false,
     history: `
       A 0 5 [{"kind":"put","key":"x","value":"1"},{"revision":1}]
@@ -329,7 +329,7 @@ const KNOWN: readonly Known[] = [
       B 10 15 [{"kind":"put","key":"x","value":"3","ifRevision":1},{"revision":3}]`,
   },
   {
-    name: "revisions: an equal value of another revision is another write's",
+    name: "a read returns the current value with the revision of an earlier write",
     isGood: false,
     history: `
       A 0 5 [{"kind":"put","key":"x","value":"1"},{"revision":1}]
@@ -355,7 +355,7 @@ for (const { name, history, isGood } of KNOWN) {
   });
 }
 
-test("window: a stale read is reported with the one write that makes it stale", () => {
+test("violation report: a stale read in a long history is narrowed to at most three operations", () => {
   const quiet = Array.from({ length: 200 }, (_, at) => `A ${at * 10} ${at * 10 + 5} put x v${at}`);
   const reads = Array.from(
     { length: 200 },
@@ -368,7 +368,7 @@ test("window: a stale read is reported with the one write that makes it stale", 
   assert.equal(culprit.call, 1506);
 });
 
-test("window: of five operations the three that contradict each other are shown, drawn", () => {
+test("violation report: draws a timeline of only the operations involved in the contradiction", () => {
   const verdict = check(`
     A 0 5 put x old
     A 6 90 put x new
@@ -378,7 +378,7 @@ test("window: of five operations the three that contradict each other are shown,
   assert.equal(formatVerdict(verdict), DRAWN);
 });
 
-test("void: nothing completed, a client that overlaps itself, a store that was not empty", () => {
+test("a history is void if no operation completed, a client's calls overlap, or the store was not empty", () => {
   const reasons = [
     ["A 0 ? put x 1", "empty"],
     ["A 0 9 put x 1\nA 5 12 put x 2", "overlap"],
@@ -413,7 +413,7 @@ test("linearizable: writes that share a log position, in the order of their revi
   assert.ok(same.kind === "void", formatVerdict(same));
 });
 
-test("void: two writes under one log position", () => {
+test("a history with two writes at one log position is void, unless positions are ignored", () => {
   const operations = read("A 0 9 put x 1\nB 0 9 put y 1").map(
     (operation) => ({ ...operation, index: 7 }) as Operation,
   );
@@ -423,7 +423,7 @@ test("void: two writes under one log position", () => {
   assert.equal(kind, "linearizable");
 });
 
-test("start: what the header says the store held may be read", () => {
+test("reads are checked against the initial state in the history's header", () => {
   const header: HistoryHeader = { history: 1, initial: [{ key: "x", value: "0", revision: 4 }] };
   assert.equal(
     check("A 0 9 get x 0\nA 10 12 put x 1\nA 13 15 get x 1", header).kind,
@@ -433,7 +433,7 @@ test("start: what the header says the store held may be read", () => {
   violation(check("A 0 9 get x -", header));
 });
 
-test("positions: an order that contradicts real time is reported as that", () => {
+test("log positions that contradict real-time order are reported as positionAgainstTime", () => {
   const [first, second] = read("A 0 9 put x 1\nA 10 19 put y 1");
   const operations = [
     { ...first, index: 5 },
@@ -446,7 +446,7 @@ test("positions: an order that contradicts real time is reported as that", () =>
   assert.equal(kind, "linearizable");
 });
 
-test("positions: where they make no order the other tiers decide", () => {
+test("the checker falls back to the zone algorithm if the log positions give no valid order", () => {
   const operations = read("A 0 20 put x 1\nB 1 20 put x 2\nC 21 25 get x 1").map(
     (operation, at) => ({ ...operation, index: [1, 2, 2][at] }) as Operation,
   );
@@ -454,7 +454,7 @@ test("positions: where they make no order the other tiers decide", () => {
   assert.ok(verdict.kind === "linearizable" && verdict.tier === "zones", formatVerdict(verdict));
 });
 
-test("budget: what cannot be decided in so many steps is unknown, by name", () => {
+test("a search that exceeds its step limit returns unknown and names the undecided key", () => {
   const writers = Array.from({ length: 9 }, (_, at) => `W${at} 0 100 cas x v${at} v${at + 1} ok`);
   const verdict = check([...writers, "A 0 100 put x v0"].join("\n"));
   assert.equal(verdict.kind, "linearizable");
@@ -467,7 +467,7 @@ test("budget: what cannot be decided in so many steps is unknown, by name", () =
   assert.deepEqual(stopped.keys, ["x"]);
 });
 
-test("budget: time is told by the clock that is passed in", () => {
+test("the checker's time budget is measured with the injected clock", () => {
   const writers = Array.from({ length: 9 }, (_, at) => `W${at} 0 100 cas x v${at} v${at + 1} ok`);
   const operations = read([...writers, "A 0 100 put x v0"].join("\n"));
   let now = 0;
@@ -476,7 +476,7 @@ test("budget: time is told by the clock that is passed in", () => {
   assert.ok(verdict.kind === "unknown" && verdict.why === "time", formatVerdict(verdict));
 });
 
-test("positions: of a write that its session repeated the repeat's; the revisions make the order", () => {
+test("operations are ordered by revision if a retried write reports the log position of its retry", () => {
   const operations = read(`
     A 0 9 [{"kind":"put","key":"x","value":"1"},{"revision":1}]
     B 10 19 [{"kind":"delete","key":"x"},{"revision":2,"deleted":true}]
@@ -496,7 +496,7 @@ test("positions: of a write that its session repeated the repeat's; the revision
   assert.ok(verdict.kind === "linearizable" && verdict.tier === "witness", formatVerdict(verdict));
 });
 
-test("unknown: names the operation at which the order of the positions makes no sense", () => {
+test("an unknown verdict names the first operation that is invalid in log order", () => {
   const writers = Array.from({ length: 9 }, (_, at) => `W${at} 0 100 cas x v${at} v${at + 1} ok`);
   const operations = read([...writers, "A 0 100 put x v0"].join("\n")).map(
     (operation, at) => ({ ...operation, index: at + 1 }) as Operation,

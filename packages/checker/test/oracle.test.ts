@@ -93,7 +93,7 @@ function judgeOne(seed: number, tally: Tally): void {
 
 const HISTORIES = process.env["QUORATE_LONG_TESTS"] === "1" ? 20_000 : 5000;
 
-test(`checker: agrees with trying every order on ${HISTORIES} short histories, good and spoilt`, () => {
+test(`checker: agrees with brute force on ${HISTORIES} short histories, both valid and corrupted`, () => {
   const tally: Tally = { verdicts: {}, windows: [] };
   for (let seed = 0; seed < HISTORIES; seed++) judgeOne(seed, tally);
   const { verdicts } = tally;

@@ -93,18 +93,18 @@ function written(operations: readonly Operation[], header?: HistoryHeader): stri
   return text.split("\n");
 }
 
-test("history: every kind of operation comes back as it was written", async () => {
+test("history: every kind of operation round-trips through the writer and the parser", async () => {
   const history = await parseHistory(written(OPERATIONS, HEADER));
   assert.deepEqual(history, { header: HEADER, operations: OPERATIONS });
 });
 
-test("history: a file without a header is read, and empty lines are passed over", async () => {
+test("history: the parser accepts a file without a header, and skips empty lines", async () => {
   const lines = ["", ...OPERATIONS.map((operation) => JSON.stringify(operation)), "  "];
   const history = await parseHistory(lines);
   assert.deepEqual(history, { header: { history: 1 }, operations: OPERATIONS });
 });
 
-test("history: bytes are text where they are UTF-8, and come back exactly where not", () => {
+test("history: valid UTF-8 is stored as text, and other bytes round-trip as base64", () => {
   assert.equal(historyBytes(Buffer.from("größe")), "größe");
   const bytes = Uint8Array.of(0xff, 0, 0x80);
   assert.deepEqual(historyBytes(bytes), { b64: "/wCA" });
@@ -149,14 +149,14 @@ for (const [line, code, field] of BAD_LINES) {
   });
 }
 
-test("history: a transaction has an answer for each step of the branch that was taken", async () => {
+test("history: a transaction is rejected if its result count does not match the executed branch", async () => {
   const operation = OPERATIONS[4];
   assert.ok(operation?.op.kind === "txn" && operation.outcome === "ok");
   const bad = { ...operation, result: { succeeded: false, results: [{}, {}] } };
   await assert.rejects(parseHistory([JSON.stringify(bad)]), /2 results for 1 steps/u);
 });
 
-test("parseHistory: minus zero is zero, as it is written again", async () => {
+test("parseHistory: normalizes -0 to 0", async () => {
   const line =
     '{"client":"c","call":-0,"return":-0,"op":{"kind":"get","key":"k"},"outcome":"fail"}';
   const { operations } = await parseHistory([line]);

@@ -40,7 +40,7 @@ const HUNDRED_KEYS: MadeOptions = {
 };
 
 const WORKLOADS: readonly (readonly [name: string, options: MadeOptions, tier: string])[] = [
-  ["answers alone", HUNDRED_KEYS, "search"],
+  ["with results only", HUNDRED_KEYS, "search"],
   ["reads and puts", { ...HUNDRED_KEYS, kinds: ["get", "put"] }, "zones"],
   ["with revisions", { ...HUNDRED_KEYS, info: 0.03, revisions: true, conditions: true }, "search"],
   [
@@ -51,7 +51,7 @@ const WORKLOADS: readonly (readonly [name: string, options: MadeOptions, tier: s
 ];
 
 for (const [name, options, tier] of WORKLOADS) {
-  test(`scale: ${OPERATIONS} operations over 100 keys in few steps each: ${name}`, (context) => {
+  test(`scale: ${OPERATIONS} operations on 100 keys are checked within a linear step budget: ${name}`, (context) => {
     const operations = new MadeStore(options, randomOf(3)).run();
     const good = check(context, name, operations);
     assert.ok(good.kind === "linearizable", formatVerdict(good));
@@ -65,19 +65,23 @@ for (const [name, options, tier] of WORKLOADS) {
   });
 }
 
-test(`scale: one hot key, ${OPERATIONS} reads and puts without positions`, (context) => {
+test(`scale: ${OPERATIONS} reads and puts on one key are checked without log positions`, (context) => {
   const options: MadeOptions = { ...HUNDRED_KEYS, keys: 1, kinds: ["get", "put"] };
   const operations = new MadeStore(options, randomOf(7)).run();
   const verdict = check(context, "one key", operations);
   assert.ok(verdict.kind === "linearizable" && verdict.tier === "zones");
 });
 
-test("scale: a million operations with log positions", { skip: !LONG }, (context) => {
-  const options = { ...HUNDRED_KEYS, operations: 1_000_000, positions: true };
-  const operations = new MadeStore(options, randomOf(7)).run();
-  const verdict = check(context, "a million", operations);
-  assert.ok(verdict.kind === "linearizable", formatVerdict(verdict));
-});
+test(
+  "scale: the checker verifies a million operations that have log positions",
+  { skip: !LONG },
+  (context) => {
+    const options = { ...HUNDRED_KEYS, operations: 1_000_000, positions: true };
+    const operations = new MadeStore(options, randomOf(7)).run();
+    const verdict = check(context, "a million", operations);
+    assert.ok(verdict.kind === "linearizable", formatVerdict(verdict));
+  },
+);
 
 /** Gives a read in the middle the answer of a much earlier one of the same key. */
 function makeStale(operations: Operation[]): Operation {

@@ -55,7 +55,7 @@ function judge(compiled: CompiledHistory, partition: Partition): Map<string, str
   return said;
 }
 
-test("tiers: whatever decides a group of keys decides it as the others do", () => {
+test("checker: all algorithms that reach a verdict on a group of keys agree", () => {
   const tally: Record<string, number> = {};
   for (let seed = 0; seed < sampled(1_500); seed++) {
     const random = randomOf(seed);
@@ -80,7 +80,7 @@ test("tiers: whatever decides a group of keys decides it as the others do", () =
   assert.ok((tally["witness order"] ?? 0) > 500, JSON.stringify(tally));
 });
 
-test("tiers: a search that is continued in small steps ends as one that is not interrupted", () => {
+test("checker: a search resumed in small steps gives the same result as an uninterrupted search", () => {
   for (let seed = 0; seed < 200; seed++) {
     const random = randomOf(seed);
     let operations: Operation[] = new MadeStore(draw(random), random).run();

@@ -55,7 +55,7 @@ function problemOf(verdict: Verdict): string {
   return verdict.kind === "violation" ? verdict.problem : verdict.kind;
 }
 
-test("watch: streams that tell every change of their range once and in order pass", () => {
+test("watch: streams that deliver every change in their range once and in order are valid", () => {
   const verdict = check(
     watch({ events: ALL }, "whole"),
     watch({ events: ALL.slice(0, 2) }, "begun"),
@@ -70,16 +70,32 @@ test("watch: streams that tell every change of their range once and in order pas
 
 const FAULTS: readonly (readonly [name: string, stream: Stream, problem: string])[] = [
   ["leaves out a change", { events: [...ALL.slice(0, 2), ...ALL.slice(3)] }, "watchGap"],
-  ["resumes behind a change", { events: ALL.slice(3), fromRevision: 3 }, "watchGap"],
-  ["ends before a change", { events: ALL.slice(0, 4), throughRevision: 5 }, "watchGap"],
-  ["tells nothing of its range", { events: [], from: "c", throughRevision: 5 }, "watchGap"],
-  ["tells a change twice", { events: [ALL[0], ...ALL] as WatchEvent[] }, "watchDuplicate"],
-  ["goes back", { events: [ALL[1], ALL[0]] as WatchEvent[] }, "watchOrder"],
-  ["begins too early", { events: ALL, fromRevision: 2 }, "watchOrder"],
-  ["tells of a key outside", { events: ALL, to: "c" }, "watchPhantom"],
-  ["tells of a value that nobody wrote", { events: [...ALL, put(6, "a", "9")] }, "watchPhantom"],
-  ["tells of a value in another's place", { events: [put(1, "a", "3")] }, "watchPhantom"],
-  ["tells of a change before it was asked for", { events: ALL, end: 20 }, "watchPhantom"],
+  ["skips a change when it resumes", { events: ALL.slice(3), fromRevision: 3 }, "watchGap"],
+  [
+    "reports progress past an undelivered change",
+    { events: ALL.slice(0, 4), throughRevision: 5 },
+    "watchGap",
+  ],
+  [
+    "delivers none of the changes in its range",
+    { events: [], from: "c", throughRevision: 5 },
+    "watchGap",
+  ],
+  ["delivers a change twice", { events: [ALL[0], ...ALL] as WatchEvent[] }, "watchDuplicate"],
+  ["delivers changes out of order", { events: [ALL[1], ALL[0]] as WatchEvent[] }, "watchOrder"],
+  ["begins before its start revision", { events: ALL, fromRevision: 2 }, "watchOrder"],
+  ["delivers a key outside its range", { events: ALL, to: "c" }, "watchPhantom"],
+  [
+    "delivers a value that was never written",
+    { events: [...ALL, put(6, "a", "9")] },
+    "watchPhantom",
+  ],
+  [
+    "delivers a value with another write's revision",
+    { events: [put(1, "a", "3")] },
+    "watchPhantom",
+  ],
+  ["delivers a change before its write was called", { events: ALL, end: 20 }, "watchPhantom"],
 ];
 
 for (const [name, stream, problem] of FAULTS) {
@@ -91,7 +107,7 @@ for (const [name, stream, problem] of FAULTS) {
   });
 }
 
-test("watch: two streams that tell different changes of one revision contradict each other", () => {
+test("watch: two streams that deliver different changes for one revision are a violation", () => {
   const unknown: Operation[] = ["7", "8"].map((value) => {
     const op = { kind: "put", key: "d", value } as const;
     return { client: `u${value}`, call: 60, op, outcome: "info" };
@@ -102,7 +118,7 @@ test("watch: two streams that tell different changes of one revision contradict 
   assert.equal(problemOf(check(...unknown, one, other)), "watchPhantom");
 });
 
-test("watch: a key is the same key in base64 and as text, and no other key's value", () => {
+test("watch: base64 and text forms of a key match, but the key 'a=1' does not match key a with value 1", () => {
   const bytes = { b64: "YQ==" };
   const told = watch({ events: [put(1, "a", "1")], throughRevision: 1 });
   const operations = [
@@ -118,7 +134,7 @@ test("watch: a key is the same key in base64 and as text, and no other key's val
   assert.equal(problemOf(confused), "watchPhantom");
 });
 
-test("watch: what one stream tells of an indeterminate write, another must not leave out", () => {
+test("watch: if one stream delivers an indeterminate write, a stream that omits the write has a gap", () => {
   const op = { kind: "put", key: "d", value: "7" } as const;
   const unknown: Operation = { client: "u", call: 60, op, outcome: "info" };
   const one = watch({ events: [...ALL, put(6, "d", "7")] }, "one");
@@ -126,7 +142,7 @@ test("watch: what one stream tells of an indeterminate write, another must not l
   assert.equal(problemOf(check(unknown, one, other)), "watchGap");
 });
 
-test("watch: a transaction's delete is missed where its answer says that the key existed", () => {
+test("watch: omitting a transaction's delete is a gap only if the key is known to have existed before", () => {
   const problemWith = (putKey: string, deletedKey: string, told: object): string => {
     const success = [
       { kind: "put", key: putKey, value: "6" },

@@ -42,7 +42,7 @@ function newestPut({ nodes }: Group): Extract<ClientRequest, { type: "Put" }> {
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 
-test("bytes: every view is what it shows, every buffer all of it", async (t) => {
+test("put sends only the viewed bytes of a typed array or DataView, and all bytes of an ArrayBuffer", async (t) => {
   const group = await groupOf(t);
   const memory = Uint8Array.from([9, 1, 2, 3, 4, 5, 6, 7]).buffer;
   const shared = new SharedArrayBuffer(2);
@@ -71,7 +71,7 @@ test("bytes: every view is what it shows, every buffer all of it", async (t) => 
   assert.equal(newestPut(group).value.byteLength, 0);
 });
 
-test("bytes: are those of the call, whatever is written over them afterwards", async (t) => {
+test("put copies its arguments, so changing them after the call does not affect the request", async (t) => {
   const group = await groupOf(t);
   const bytes = Buffer.alloc(100_000, 1);
   const options = { ifRevision: 1 };
@@ -86,7 +86,7 @@ test("bytes: are those of the call, whatever is written over them afterwards", a
   assert.ok(value.every((byte) => byte === 1));
 });
 
-test("bytes: what has none, or has them no more, is refused by its name", async (t) => {
+test("a key or value of the wrong type or with a detached buffer is rejected, naming the argument", async (t) => {
   const { client, nodes } = await groupOf(t);
   const gone = new Uint8Array(4);
   structuredClone(gone.buffer, { transfer: [gone.buffer] });
@@ -110,7 +110,7 @@ test("bytes: what has none, or has them no more, is refused by its name", async 
   assert.deepEqual(nodes.node(0).requests, []);
 });
 
-test("apply: the error for an oversized command calls it a command", async (t) => {
+test("apply: an oversized command fails with tooLarge, and the message gives the command size limit", async (t) => {
   const { client } = await groupOf(t);
   await assert.rejects(client.apply(new Uint8Array(1536 * 1024 + 1)), {
     code: "tooLarge",
@@ -118,7 +118,7 @@ test("apply: the error for an oversized command calls it a command", async (t) =
   });
 });
 
-test("options: what cannot be meant is refused, and the connection serves the others", async (t) => {
+test("invalid options are rejected before anything is sent, and the connection stays usable", async (t) => {
   const { client, nodes } = await groupOf(t);
   await client.put("k", "v");
   const sent = nodes.node(0).requests.length;
@@ -189,7 +189,7 @@ test("options: what cannot be meant is refused, and the connection serves the ot
   assert.equal(nodes.node(0).connections.length, 1, "the connection is the same");
 });
 
-test("options: a stream's are refused when it is begun", async (t) => {
+test("subscribe rejects invalid options when it is called", async (t) => {
   const { client, nodes } = await groupOf(t);
   const ignore = (): void => undefined;
   const handlers = {
@@ -218,7 +218,7 @@ test("options: a stream's are refused when it is begun", async (t) => {
   );
 });
 
-test("options: null has the default, and one object serves reads and writes", async (t) => {
+test("a null option means the default, and one options object works for both reads and writes", async (t) => {
   const { client, nodes } = await groupOf(t);
   const shared = { timeoutMs: 5000, consistency: "stale", maxStalenessMs: Infinity } as const;
   await client.put("k", "v", shared);
@@ -237,7 +237,7 @@ test("options: null has the default, and one object serves reads and writes", as
   );
 });
 
-test("options: a program's own fields beside them are passed over", async (t) => {
+test("unrelated application fields in an options object are ignored", async (t) => {
   const { nodes } = await groupOf(t);
   const settings = { endpoints: [nodes.node(0).address], name: "billing", retries: 3, ttl: 60 };
   const client = new QuorateClient(settings);
@@ -247,7 +247,7 @@ test("options: a program's own fields beside them are passed over", async (t) =>
   assert.equal((await client.get("k", request)).revision, 1);
 });
 
-test("endpoints: are taken as people write them, or refused with what was probably meant", async () => {
+test("endpoints are trimmed, and a malformed endpoint is rejected with a hint", async () => {
   const client = new QuorateClient({
     endpoints: new Set([" 127.0.0.1:7001\r", "[::1]:7002", "db-1.example:7003", ""]) as never,
   });
@@ -275,7 +275,7 @@ test("endpoints: are taken as people write them, or refused with what was probab
   }
 });
 
-test("endpoints: a client with none serves only calls that name a node", async (t) => {
+test("a client without endpoints rejects a put until a call has given it a node's address", async (t) => {
   const { nodes } = await groupOf(t);
   const client = new QuorateClient({ endpoints: [] });
   t.after(() => client.close());
@@ -288,7 +288,7 @@ test("endpoints: a client with none serves only calls that name a node", async (
 });
 
 for (const timeoutMs of [Infinity, 30 * 24 * 3_600_000]) {
-  test(`timeoutMs: ${timeoutMs} outlasts a write that is answered late`, async (t) => {
+  test(`a write with timeoutMs ${timeoutMs} waits for a late reply instead of timing out`, async (t) => {
     const { client, nodes } = await groupOf(t, true);
     const node = nodes.node(0);
     await client.put("k", "v");

@@ -55,7 +55,7 @@ function assertRefused(use: () => unknown, message: RegExp): void {
   });
 }
 
-test("credentials: read the same however an editor has saved them", () => {
+test("credentials: a file is read correctly with a BOM, CRLF, UTF-16 or unknown fields", () => {
   const expected = { format: "quorate-credentials", version: 1, ...FIELDS };
   const forms = [
     TEXT,
@@ -66,7 +66,7 @@ test("credentials: read the same however an editor has saved them", () => {
   for (const form of forms) assert.deepEqual(readCredentials(saved("shop.creds", form)), expected);
 });
 
-test("credentials: a cluster key is the admin's, also during a rotation and with CR LF", async () => {
+test("credentials: a cluster key file works as admin credentials, even during a rotation or with CRLF", async () => {
   for (const each of [clusterKey, await rotateClusterKey(clusterKey)]) {
     const read = parseCredentials(`\uFEFF${serializeClusterKey(each).replaceAll("\n", "\r\n")}`);
     assert.deepEqual(
@@ -76,7 +76,7 @@ test("credentials: a cluster key is the admin's, also during a rotation and with
   }
 });
 
-test("credentials: a PEM file is a CA alone, or with a certificate and its key in any order", () => {
+test("credentials: a PEM file may hold only a CA, or a CA, a certificate and a key in any order", () => {
   assert.equal(parseCredentials(ca).certificate, undefined);
   const read = parseCredentials([key, ca, cert].join("\n"));
   assert.deepEqual(
@@ -85,7 +85,7 @@ test("credentials: a PEM file is a CA alone, or with a certificate and its key i
   );
 });
 
-test("credentials: a wrong file is named with its fault, and never quoted", () => {
+test("credentials: an invalid file is rejected with the reason, without revealing its contents", () => {
   const changed = (fields: object): string => JSON.stringify({ ...JSON.parse(TEXT), ...fields });
   const files: readonly (readonly [string | Uint8Array, RegExp])[] = [
     ["\n", /it is empty/u],
@@ -114,7 +114,7 @@ test("credentials: a wrong file is named with its fault, and never quoted", () =
   assertRefused(() => readCredentials(encoded), /^the given path .*base64/u);
 });
 
-test("options: what would be sent unprotected, or ignored, is refused", () => {
+test("the client rejects security options that would expose a password or be silently ignored", () => {
   const endpoints = ["a.example:7001"];
   const cases: readonly (readonly [object, RegExp])[] = [
     [{ endpoints, user: "shop", password: PASSWORD }, /only to a node that is verified/u],
@@ -146,7 +146,7 @@ test("options: QUORATE_CREDENTIALS is the default, and supplies the endpoints", 
   assert.deepEqual(plain.endpoints, ["b.example:1"]);
 });
 
-test("a client that is printed shows no key and no password", async () => {
+test("inspecting or serializing a client reveals no private key or password", async () => {
   await using withKey = new QuorateClient({ credentials: TEXT });
   await using withPassword = new QuorateClient({
     credentials: TEXT,
@@ -156,7 +156,7 @@ test("a client that is printed shows no key and no password", async () => {
   for (const client of [withKey, withPassword, withKey.namespace("shop/")]) assertNoSecret(client);
 });
 
-test("credentials: a PEM file may have a version 1 root, and a CA's expired certificate", async () => {
+test("credentials: a PEM file may contain an X.509 v1 root and an expired copy of an intermediate CA", async () => {
   const root = await sign({ name: "root", instead: "version1" });
   const team = { name: "team", isCa: true, issuer: root };
   const current = await sign(team);

@@ -23,7 +23,7 @@ async function setUp(t: TestContext) {
   return { nodes, client };
 }
 
-test("epochs: after a rollback, a leader with a lower term but a later epoch is used", async (t) => {
+test("after a cluster rollback, the client accepts a leader with a lower term but a later epoch", async (t) => {
   const { nodes, client } = await setUp(t);
   const next = nodes.node(1);
   const epochs = [FIRST, { ...SECOND, revision: nodes.revision }];
@@ -38,7 +38,7 @@ test("epochs: after a rollback, a leader with a lower term but a later epoch is 
   assert.equal(next.count("Put"), 1);
 });
 
-test("epochs: a follower's own update does not withdraw the one that it has relayed", async (t) => {
+test("a put succeeds if a node relays a new epoch and then sends its own older list of epochs", async (t) => {
   const { nodes, client } = await setUp(t);
   const node = nodes.node(0);
   const relayed = [FIRST, { ...SECOND, revision: nodes.revision }];

@@ -36,7 +36,7 @@ async function assertRefused(cases: readonly (readonly [string, ...Call])[]): Pr
   }
 }
 
-test("another client's name for an option is refused with ours", () =>
+test("an option name from another client library is rejected, and the error gives Quorate's name", () =>
   assertRefused([
     ['expected "ifRevision", was given "cas"', "put", "k", "v", { cas: 0 }],
     ['"ifRevision"', "delete", "k", { modRevision: 4 }],
@@ -69,7 +69,7 @@ test("another client's name for an option is refused with ours", () =>
     ['"from"', "deleteRange", { start: "a", to: "b" }],
   ]));
 
-test("an option that the call lacks is refused with the call that has it", () =>
+test("an option that a method does not support is rejected, and the error suggests an alternative", () =>
   assertRefused([
     ["ttlMs", "put", "k", "v", { ttl: 60 }],
     ["ttlMs", "put", "k", "v", { EX: 60 }],
@@ -106,7 +106,7 @@ test("an option that the call lacks is refused with the call that has it", () =>
     ],
   ]));
 
-test("an option in the wrong argument is refused with its place", () =>
+test("an option passed in the wrong argument is rejected, and the error says where it belongs", () =>
   assertRefused([
     ["as the first argument", "watch", "users/", { prefix: true }],
     ["as the first argument", "deleteRange", ALL_KEYS, USERS],
@@ -121,7 +121,7 @@ test("an option in the wrong argument is refused with its place", () =>
     ["expected { lease }", "put", "k", "v", { id: "1a", revoke: () => undefined }],
   ]));
 
-test("a transaction that would lose conditions or steps is refused", () => {
+test("a transaction with misnamed fields is rejected instead of dropping conditions or steps", () => {
   // oxlint-disable-next-line unicorn/no-thenable -- it is what etcd's users write
   const etcdStyle = { compare: [CONDITION], then: [STEP] };
   return assertRefused([
@@ -137,7 +137,7 @@ test("a transaction that would lose conditions or steps is refused", () => {
   ]);
 });
 
-test("a property that asks for nothing more is still ignored", async () => {
+test("unknown option properties are ignored if they would not change the call's meaning", async () => {
   const own = { id: 7, name: "billing", version: "1.2", retries: 3, prefix: "users/", max: 5 };
   const query = { ...USERS, limit: 10 };
   const steps = [STEP];

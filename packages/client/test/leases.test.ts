@@ -52,7 +52,7 @@ async function lossOf({ signal }: Lease): Promise<string> {
   return reason.code;
 }
 
-test("lease: kept alive in the background, one call at a time, until a node says that it is over", async (t) => {
+test("lease: the client sends one keep-alive at a time until a node reports the lease as expired", async (t) => {
   let unanswered = 0;
   let answered = 0;
   const { client } = await granting(t, 1500, (requestId, leaseId) => {
@@ -69,14 +69,14 @@ test("lease: kept alive in the background, one call at a time, until a node says
   assert.equal(answered, 5);
 });
 
-test("lease: without an answer it counts as lost after its time", async (t) => {
+test("lease: counts as lost after its TTL if keep-alives get no reply", async (t) => {
   const { client, group } = await granting(t, 200);
   const lease = await client.grantLease(200);
   assert.equal(await lossOf(lease), "leaseNotFound");
   assert.ok(group.node(0).count("LeaseKeepAlive") > 0);
 });
 
-test("lease: a process that was stopped sees at its first look that the time is over", async (t) => {
+test("lease: after a process pause longer than the TTL, the lease's signal reads as aborted at once", async (t) => {
   const { client, stop } = await granting(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   stop(TTL_MS / 2);
@@ -85,7 +85,7 @@ test("lease: a process that was stopped sees at its first look that the time is 
   assert.equal(lease.signal.aborted, true);
 });
 
-test("lease: its time counts from when it was first asked for", async (t) => {
+test("lease: the TTL counts from the first grant attempt, not from a retry", async (t) => {
   const { client, group, stop } = await granting(t, TTL_MS);
   const [leader] = group.nodes;
   assert.ok(leader !== undefined);
@@ -109,7 +109,7 @@ test("lease: a revoke that failed can be repeated", async (t) => {
   assert.equal(group.node(0).count("LeaseRevoke"), 1);
 });
 
-test("lease: given back once, and never used after", async (t) => {
+test("lease: revoke aborts the lease's signal, and a later dispose sends no second request", async (t) => {
   const { client, group } = await granting(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   const revoked = lease.revoke();
@@ -127,7 +127,7 @@ test("lease: given back once, and never used after", async (t) => {
   await assert.rejects(client.revokeLease("0x1"), { code: "invalid" });
 });
 
-test("lease: ends with the client; without keepAlive nobody keeps it", async (t) => {
+test("lease: is lost when the client closes, and is not renewed with keepAlive: false", async (t) => {
   const { client, group } = await granting(t, 150);
   const lease = await client.grantLease(150, { keepAlive: false });
   assert.equal(await lossOf(lease), "leaseNotFound");

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { NetworkStack } from "@quorate/wire/net";
 import { afterLong } from "../src/runtime/long-timer.ts";
 
-test("a long wait is made of waits that Node's timers can hold, and can be taken back in each", () => {
+test("afterLong splits a delay beyond Node's timer limit into several timers, and can be cancelled", () => {
   const waits: { readonly delayMs: number; readonly fn: () => void; isCanceled: boolean }[] = [];
   const after: NetworkStack["after"] = (delayMs, fn) => {
     const wait = { delayMs, fn, isCanceled: false };

@@ -21,7 +21,7 @@ async function hurried(t: TestContext) {
 }
 
 for (const former of ["ends", "runs on"]) {
-  test(`an idle client follows while each member is replaced, and ${former}`, async (t) => {
+  test(`an idle client keeps up as every member is replaced, when each old node ${former === "ends" ? "stops" : "keeps running"}`, async (t) => {
     const { group, client } = await hurried(t);
     await client.put("a", "1");
 
@@ -42,14 +42,14 @@ for (const former of ["ends", "runs on"]) {
   });
 }
 
-test("a client that only asks nodes by name asks nothing by itself", async (t) => {
+test("a client used only for calls to a specific node does not poll for members", async (t) => {
   const { group, client, stack } = await hurried(t);
   await client.status(group.node(0).address);
   await elapse(stack, 50);
   assert.equal(group.node(0).count("Status"), 1);
 });
 
-test("a client that reads at one follower dials no other node while that one is well", async (t) => {
+test("a client that makes stale reads at a healthy follower connects to no other node", async (t) => {
   const { group, client } = await hurried(t);
   group.members = group.nodes;
   group.leader = group.node(1);
@@ -61,7 +61,7 @@ test("a client that reads at one follower dials no other node while that one is 
   );
 });
 
-test("an idle client does not go over to another cluster at a member's address", async (t) => {
+test("an idle client does not switch to another cluster that answers at a member's address", async (t) => {
   const { group, client } = await hurried(t);
   const stranger = group.node(1);
   stranger.clusterId = "other";
@@ -75,7 +75,7 @@ test("an idle client does not go over to another cluster at a member's address",
   assert.equal(stranger.count("Get"), 0);
 });
 
-test("a client follows members that move, one after the other", async (t) => {
+test("a client learns the new addresses of members that move one at a time", async (t) => {
   const { group, client } = await hurried(t);
   group.members = group.nodes.slice(0, 2);
   await client.put("a", "1");

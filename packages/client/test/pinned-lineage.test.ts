@@ -8,7 +8,7 @@ function helloOf(bootId: string, epochs: readonly Epoch[]): Hello {
   return { ...clientHello("n2", bootId), clusterId: "c", ...directory, epochs };
 }
 
-test("a member is accepted after a copy with its boot number, unless only boots can show a rollback", () => {
+test("after seeing a clone with the same boot number, the client accepts the original only if it has epochs", () => {
   const epoch = { number: 1, id: 7, revision: 0 };
   for (const [epochs, kind] of [
     [[epoch], undefined],

@@ -27,7 +27,7 @@ async function clientOf(t: TestContext): Promise<QuorateClient> {
   return client;
 }
 
-test("a value prints as text if it is text, and never with a raw control character", async (t) => {
+test("a UTF-8 value prints as text, and no value prints raw control characters", async (t) => {
   const client = await clientOf(t);
   for (const [value, logged, json] of [
     ["Grüße 日本語", "<Bytes 'Grüße 日本語'>", '"Grüße 日本語"'],
@@ -43,14 +43,14 @@ test("a value prints as text if it is text, and never with a raw control charact
   }
 });
 
-test("a value still compares and copies as a plain object with bytes", async (t) => {
+test("a returned value works with deepEqual and structuredClone like a plain object", async (t) => {
   const { found } = await (await clientOf(t)).get("v");
   const plain = { value: Uint8Array.of(0x76), ...REVISIONS };
   assert.deepEqual(found, plain);
   assert.deepEqual(structuredClone(found), plain);
 });
 
-test("records print at any depth of a transaction's result", async (t) => {
+test("util.inspect shows keys and values at any nesting depth of a transaction's result", async (t) => {
   const client = await clientOf(t);
   const result = await client.txn({ success: [op.list("k"), op.txn({ success: [op.list("k")] })] });
   assert.equal(inspect(result).split("value: <Bytes 'Grüße'>").length, 3, inspect(result));
@@ -61,7 +61,7 @@ test("records print at any depth of a transaction's result", async (t) => {
   assert.match(inspect(change), /key: <Bytes 'k'>/u);
 });
 
-test("an error keeps its message in JSON, and a node's control characters are escaped", async (t) => {
+test("a RequestError keeps its message in JSON, with control characters from the node escaped", async (t) => {
   const error: unknown = await (await clientOf(t)).delete("k").catch((failure: unknown) => failure);
   assert.ok(error instanceof RequestError);
   const { name, code, outcome, message } = JSON.parse(JSON.stringify(error)) as RequestError;

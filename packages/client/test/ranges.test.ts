@@ -73,7 +73,7 @@ function partOf(request: RangeRequest): RangeReply {
   };
 }
 
-test("list: the parts that nodes answer make etcd's result, in every order and with every limit", async (t) => {
+test("list: merges paged replies into the result that etcd would give, for each sort order and limit", async (t) => {
   const client = clientOf(t, await threeAtATime(t));
   const cases: readonly (readonly [ListOptions, string, boolean])[] = [
     [{}, "abcdefghij", false],
@@ -104,7 +104,7 @@ test("list: the parts that nodes answer make etcd's result, in every order and w
   }
 });
 
-test("list: all parts are read at the revision of the first", async (t) => {
+test("list: all pages are read at the revision of the first page", async (t) => {
   const group = await threeAtATime(t);
   const client = clientOf(t, group);
   await client.list(ALL_KEYS);
@@ -123,7 +123,7 @@ test("list: all parts are read at the revision of the first", async (t) => {
   ]);
 });
 
-test("range: hands out all records one by one, and goes on at another node", async (t) => {
+test("range: yields every record, continuing on another node if the first node stops", async (t) => {
   const group = await threeAtATime(t);
   const client = clientOf(t, group);
   const range = client.range(ALL_KEYS);
@@ -140,7 +140,7 @@ test("range: hands out all records one by one, and goes on at another node", asy
   assert.equal(range.revision, 20);
 });
 
-test("range: the next part is asked for while the program works on this one, and no more", async (t) => {
+test("range: prefetches exactly one page ahead", async (t) => {
   const group = await threeAtATime(t);
   const client = clientOf(t, group);
   const range = client.range(ALL_KEYS);
@@ -155,7 +155,7 @@ test("range: the next part is asked for while the program works on this one, and
   assert.equal(group.node(0).count("Range"), 2);
 });
 
-test("range: a limit ends it, and a loop that is left reads no further", async (t) => {
+test("range: stops at its limit, or when the caller leaves the loop", async (t) => {
   const group = await threeAtATime(t);
   const client = clientOf(t, group);
   let limited = "";
@@ -168,7 +168,7 @@ test("range: a limit ends it, and a loop that is left reads no further", async (
   assert.equal((await pending).done, true, "what was under way is taken back");
 });
 
-test("range: what its signal and its node say ends it", async (t) => {
+test("range reads fail on an aborted signal or a compacted revision", async (t) => {
   const group = await threeAtATime(t);
   const client = clientOf(t, group);
   const signal = AbortSignal.abort();
@@ -187,7 +187,7 @@ test("range: what its signal and its node say ends it", async (t) => {
   });
 });
 
-test("keys: a key, a prefix, a part of the order, everything", async (t) => {
+test("a key, a prefix, a from/to range and ALL_KEYS map to the right key and rangeEnd", async (t) => {
   const group = await threeAtATime(t);
   const client = clientOf(t, group);
   const cases = [

@@ -27,7 +27,7 @@ function textOf(result: { found: { value: Uint8Array } | null }): string | null 
   return result.found === null ? null : Buffer.from(result.found.value).toString();
 }
 
-test("get: a thousand at once use one connection, answered in any order", async (t) => {
+test("get: 1,000 concurrent reads share one connection, and replies may arrive out of order", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   const waiting: ClientReply[] = [];
@@ -48,7 +48,7 @@ test("get: a thousand at once use one connection, answered in any order", async 
   assert.equal(node.connections.length, 1);
 });
 
-test("get: a connection that breaks under it is no failure", async (t) => {
+test("get: is retried on another node if the connection breaks", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) => {
     if (request.type !== "Get") return group.answer(leader, request);
@@ -60,7 +60,7 @@ test("get: a connection that breaks under it is no failure", async (t) => {
   assert.equal(leader.count("Get"), 1);
 });
 
-test("get: a node that hangs costs a part of the time, then another is asked", async (t) => {
+test("get: is retried on another node within the timeout if the first node hangs", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) => {
     if (request.type !== "Get") return group.answer(leader, request);
@@ -72,7 +72,7 @@ test("get: a node that hangs costs a part of the time, then another is asked", a
 });
 
 test(
-  "get: a node that froze is left for another, long before its time",
+  "get: fails over from a frozen node quickly, even with an infinite timeout",
   { timeout: 30_000 },
   async (t) => {
     const group = await cluster(t);
@@ -87,7 +87,7 @@ test(
   },
 );
 
-test("get: a node that is slow, and reports its status, keeps it", async (t) => {
+test("get: is not resent while a slow node still answers status requests", async (t) => {
   const { group, client } = await start(t);
   for (const node of group.nodes) {
     let held: (() => void) | null = null;
@@ -109,7 +109,7 @@ test("get: a node that is slow, and reports its status, keeps it", async (t) => 
   );
 });
 
-test("get: lost leadership and dropped rounds are retried", async (t) => {
+test("get: is retried after leadershipLost, noLeader and stopping errors", async (t) => {
   const { group, client, leader } = await start(t);
   const codes = ["leadershipLost", "noLeader", "stopping"] as const;
   let turn = 0;
@@ -122,7 +122,7 @@ test("get: lost leadership and dropped rounds are retried", async (t) => {
   assert.equal(textOf(await client.get("k")), "k");
 });
 
-test("get: never answered: timeout, and a read has no outcome to fear", async (t) => {
+test("get: an unanswered read times out with the outcome notApplied", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   node.react = (request) => (request.type === "Get" ? "silence" : group.answer(node, request));
@@ -136,7 +136,7 @@ test("get: never answered: timeout, and a read has no outcome to fear", async (t
 });
 
 // Rules: S33
-test("get: stale reads are served without a leader, and only when asked for", async (t) => {
+test("get: without a leader, a stale read succeeds and a default read fails with noLeader", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, group);
@@ -144,7 +144,7 @@ test("get: stale reads are served without a leader, and only when asked for", as
   await assert.rejects(client.get("k", { timeoutMs: 150 }), { code: "noLeader" });
 });
 
-test("get: an endpoint that is named is the only one asked", async (t) => {
+test("get: with the endpoint option, only that node is contacted", async (t) => {
   const { group, client } = await start(t);
   const third = group.node(2);
   await client.get("k", { consistency: "stale", endpoint: third.address });
@@ -156,14 +156,14 @@ test("get: an endpoint that is named is the only one asked", async (t) => {
   await assert.rejects(client.get("k", { endpoint: third.address }), { code: "unreachable" });
 });
 
-test("get: the value is the caller's own bytes", async (t) => {
+test("get: the returned value has its own buffer and does not retain the receive buffer", async (t) => {
   const { client } = await start(t, 1);
   const { found } = await client.get("k");
   assert.ok(found !== null);
   assert.equal(found.value.buffer.byteLength, 1, "it does not hold what was read with it");
 });
 
-test("get: a link that went silent is given up, and made anew", async (t) => {
+test("the client drops a silent connection, fails its pending write as unknown, and reconnects", async (t) => {
   const group = await cluster(t, 2);
   const client = clientOf(t, group, 6000);
   await client.get("k");
@@ -179,7 +179,7 @@ test("get: a link that went silent is given up, and made anew", async (t) => {
   await client.put("k", "v");
 });
 
-test("status: asked on a connection that broke unnoticed, it is asked on another", async (t) => {
+test("status: is retried on a new connection if the old connection turns out to be broken", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   const client = clientOf(t, group);
@@ -194,7 +194,7 @@ test("status: asked on a connection that broke unnoticed, it is asked on another
   assert.equal(node.connections.length, 2);
 });
 
-test("status: tells why a node does not answer", async (t) => {
+test("status: the error distinguishes a refused connection, a timeout and a refused handshake", async (t) => {
   const group = await cluster(t, 1);
   const client = clientOf(t, group, 200);
   const { address } = group.node(0);
@@ -220,7 +220,7 @@ test("status: tells why a node does not answer", async (t) => {
   }
 });
 
-test("QuorateClient: its name is what nodes see, cut to what a hello holds", async (t) => {
+test("QuorateClient: clientName is sent in the handshake, truncated to 64 characters", async (t) => {
   const names: string[] = [];
   const server = await host(t, {
     accept: (hello) => {

@@ -67,7 +67,7 @@ async function assertDenied(
 const LIMITED = { timeout: GENEROUS_MS };
 
 test(
-  "password: is the first request of each connection, and is sent once on it",
+  "password login: is sent exactly once per connection, as the first request",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS);
@@ -87,18 +87,22 @@ test(
   },
 );
 
-test("password: a wrong one fails at once, and no request follows it", LIMITED, async (t) => {
-  const cluster = await clusterOf(t, OURS, OURS, OURS);
-  await cluster.node(2).stop();
-  const client = clientOf(t, cluster, { ...LOGIN, password: "correct horse staple" });
-  await assertDenied(client.put("a", "1"), "unauthenticated");
-  await assertDenied(client.status(cluster.node(0).address), "unauthenticated");
-  const types = cluster.nodes.flatMap(({ requests }) => requests.map(({ type }) => type));
-  assert.deepEqual([...new Set(types)], ["Authenticate"]);
-});
+test(
+  "password login: a wrong password fails at once, and no other request is sent",
+  LIMITED,
+  async (t) => {
+    const cluster = await clusterOf(t, OURS, OURS, OURS);
+    await cluster.node(2).stop();
+    const client = clientOf(t, cluster, { ...LOGIN, password: "correct horse staple" });
+    await assertDenied(client.put("a", "1"), "unauthenticated");
+    await assertDenied(client.status(cluster.node(0).address), "unauthenticated");
+    const types = cluster.nodes.flatMap(({ requests }) => requests.map(({ type }) => type));
+    assert.deepEqual([...new Set(types)], ["Authenticate"]);
+  },
+);
 
 test(
-  "password: a node in plaintext or of another CA gets neither it nor a request",
+  "password login: a plaintext node or a node with another CA gets no password and no request",
   LIMITED,
   async (t) => {
     for (const key of [null, FOREIGN]) {
@@ -110,7 +114,7 @@ test(
 );
 
 test(
-  "password: a node of another cluster under the same CA does not get it",
+  "password login: the password is not sent to a node of another cluster with the same CA",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS);
@@ -122,7 +126,7 @@ test(
   },
 );
 
-test("password: a node that is too busy to check it is asked again", LIMITED, async (t) => {
+test("password login: is retried if the node is overloaded", LIMITED, async (t) => {
   const cluster = await clusterOf(t, OURS);
   const node = cluster.node(0);
   const { react } = node;
@@ -134,7 +138,7 @@ test("password: a node that is too busy to check it is asked again", LIMITED, as
 });
 
 test(
-  "denial: without credentials, every kind of call ends with unauthenticated",
+  "without credentials, every kind of call to a secure cluster fails with unauthenticated",
   LIMITED,
   async (t) => {
     const client = clientOf(t, await clusterOf(t, OURS, OURS), {});
@@ -152,7 +156,7 @@ test(
 );
 
 test(
-  "denial: a misconfigured node fails no request, even while the sound ones are down",
+  "one node with an untrusted certificate does not fail a put, even while the other nodes are down",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS, OURS, FOREIGN);
@@ -167,27 +171,35 @@ test(
   },
 );
 
-test("denial: a write whose earlier attempt got no reply stays unknown", LIMITED, async (t) => {
-  const cluster = await clusterOf(t, OURS);
-  const node = cluster.node(0);
-  const { react } = node;
-  node.react = (request, connection) => {
-    if (node.count("Put") === 0) return react(request, connection);
-    if (request.type !== "Put") return refusal(request.requestId, "unauthenticated");
-    connection.close();
-    return "silence";
-  };
-  await assertDenied(clientOf(t, cluster, LOGIN).put("a", "1"), "unauthenticated", "unknown");
-});
+test(
+  "a write that is denied on retry has an unknown outcome if its first attempt got no reply",
+  LIMITED,
+  async (t) => {
+    const cluster = await clusterOf(t, OURS);
+    const node = cluster.node(0);
+    const { react } = node;
+    node.react = (request, connection) => {
+      if (node.count("Put") === 0) return react(request, connection);
+      if (request.type !== "Put") return refusal(request.requestId, "unauthenticated");
+      connection.close();
+      return "silence";
+    };
+    await assertDenied(clientOf(t, cluster, LOGIN).put("a", "1"), "unauthenticated", "unknown");
+  },
+);
 
-test("denial: a node that accepts the login but no request causes no loop", LIMITED, async (t) => {
-  const cluster = await clusterOf(t, OURS);
-  const node = cluster.node(0);
-  const { react } = node;
-  node.react = (request, connection) =>
-    request.type === "Put"
-      ? refusal(request.requestId, "unauthenticated")
-      : react(request, connection);
-  await assertDenied(clientOf(t, cluster, LOGIN).put("a", "1"), "unauthenticated");
-  assert.equal(node.count("Put"), 2);
-});
+test(
+  "a request rejected as unauthenticated after a successful login is retried only once",
+  LIMITED,
+  async (t) => {
+    const cluster = await clusterOf(t, OURS);
+    const node = cluster.node(0);
+    const { react } = node;
+    node.react = (request, connection) =>
+      request.type === "Put"
+        ? refusal(request.requestId, "unauthenticated")
+        : react(request, connection);
+    await assertDenied(clientOf(t, cluster, LOGIN).put("a", "1"), "unauthenticated");
+    assert.equal(node.count("Put"), 2);
+  },
+);

@@ -40,7 +40,7 @@ function once(
   };
 }
 
-test("session: opened by the first write, and its writes are numbered (Diss. §6.3)", async (t) => {
+test("session: the first write opens a session, and writes get consecutive serial numbers (Diss. §6.3)", async (t) => {
   const { group, client } = await start(t);
   await client.put("k", "1");
   await client.put("k", "2");
@@ -54,7 +54,7 @@ test("session: opened by the first write, and its writes are numbered (Diss. §6
 });
 
 // Rules: S8c
-test("session: a write whose leader died with it is sent to the next one under its number", async (t) => {
+test("session: if the leader dies, a pending write is resent to the new leader with the same serial number", async (t) => {
   const { group, client } = await start(t);
   once(group, group.node(0), () => {
     group.leader = group.node(1);
@@ -67,7 +67,7 @@ test("session: a write whose leader died with it is sent to the next one under i
 });
 
 test(
-  "session: a write whose leader froze with it goes to the next one as soon as there is one",
+  "session: if the leader freezes, a pending write is resent as soon as there is a new leader",
   { timeout: 30_000 },
   async (t) => {
     const group = await cluster(t);
@@ -87,7 +87,7 @@ test(
   },
 );
 
-test("session: a write stays with a leader that is slow, and says that it leads", async (t) => {
+test("session: a write is not resent while a slow leader still reports that it leads", async (t) => {
   const { group, client } = await start(t);
   const slow = group.node(0);
   let held: (() => void) | null = null;
@@ -104,7 +104,7 @@ test("session: a write stays with a leader that is slow, and says that it leads"
   assert.deepEqual([slow.count("Put"), group.node(1).count("Put")], [1, 0]);
 });
 
-test("session: a write leaves a leader that said once that it leads, and was replaced after", async (t) => {
+test("session: a pending write moves to the new leader even if the old leader confirmed its role earlier", async (t) => {
   const group = await cluster(t);
   const client = new QuorateClient(
     { endpoints: group.endpoints, timeoutMs: Infinity },
@@ -124,14 +124,14 @@ test("session: a write leaves a leader that said once that it leads, and was rep
   assert.equal(group.node(1).count("Put"), 1);
 });
 
-test("session: an answer that tells nothing of the outcome is no reason to give up", async (t) => {
+test("session: a write is retried after an error with an unknown outcome", async (t) => {
   const { group, client } = await start(t);
   once(group, group.node(0), (requestId) => refusal(requestId, "leadershipLost", "unknown"));
   await client.put("k", "v");
   assert.equal(putsOf(group).length, 2);
 });
 
-test("session: one that is over before any attempt is replaced, and the write goes on", async (t) => {
+test("session: if a write's first attempt finds the session expired, the write is retried in a new session", async (t) => {
   const { group, client } = await start(t);
   once(group, group.node(0), (requestId) => refusal(requestId, "sessionExpired"));
   await client.put("k", "v");
@@ -141,7 +141,7 @@ test("session: one that is over before any attempt is replaced, and the write go
   ]);
 });
 
-test("session: one that is over after an attempt of unknown outcome leaves it unknown", async (t) => {
+test("session: if the session expires after an attempt with an unknown outcome, the write fails as unknown", async (t) => {
   const { group, client } = await start(t);
   group.node(0).react = (request) => {
     if (request.type !== "Put") return group.answer(group.node(0), request);
@@ -187,7 +187,7 @@ async function untilCount(node: ScriptedNode, type: ClientRequest["type"], count
 const sessionsOf = (node: ScriptedNode, type: "KeepSession" | "CloseSession"): number[] =>
   node.requests.flatMap((request) => (request.type === type ? [request.sessionId] : []));
 
-test("session: 64 writes of each of 6 at most wait for their answers, in the order of their calls", async (t) => {
+test("session: at most 6 sessions with 64 writes each are in flight, and writes are sent in call order", async (t) => {
   const { group, client, leader } = await start(t);
   const answerPuts = holdPuts(group);
   const puts = putMany(client, 600);
@@ -210,7 +210,7 @@ test("session: 64 writes of each of 6 at most wait for their answers, in the ord
   await untilCount(leader, "CloseSession", 6);
 });
 
-test("session: where no further one opens, writes go on in the first", async (t) => {
+test("session: if an extra session cannot be opened, writes continue in the first session", async (t) => {
   const { group, client } = await start(t);
   const answerPuts = holdPuts(group, (node, request) =>
     request.type === "OpenSession" && group.sessionId > 0
@@ -227,7 +227,7 @@ test("session: where no further one opens, writes go on in the first", async (t)
   );
 });
 
-test("session: the opening of a further one ends with the write that wanted it", async (t) => {
+test("session: opening an extra session is abandoned when the write that needs it is cancelled", async (t) => {
   const { group, client, leader } = await start(t, 1);
   await client.put("k", "v");
   holdPuts(group, (node, request) =>
@@ -245,7 +245,7 @@ test("session: the opening of a further one ends with the write that wanted it",
   }
 });
 
-test("session: a further one is kept while a write is under way in it, and ended once it is unused", async (t) => {
+test("session: an extra session is kept alive while it has a write in flight, and closed once idle", async (t) => {
   const { group, client, leader } = await start(t);
   const answerPuts = holdPuts(group, (node, request) => {
     const reply = group.answer(node, request);
@@ -265,7 +265,7 @@ test("session: a further one is kept while a write is under way in it, and ended
   assert.deepEqual(sessionsOf(leader, "CloseSession"), [2]);
 });
 
-test("session: one that opens in the moment of the client's close is not kept", async (t) => {
+test("session: no keep-alive is scheduled for a session that opens just as the client closes", async (t) => {
   const group = await cluster(t, 1);
   const delaysMs: number[] = [];
   const after: typeof systemPlatform.stack.after = (delayMs, then) => {
@@ -292,7 +292,7 @@ test("session: one that opens in the moment of the client's close is not kept", 
   assert.equal(delaysMs.includes(7777), false);
 });
 
-test("session: writes that wait for room in one that is over are made in others", async (t) => {
+test("session: writes queued for a session that expires are sent in other sessions", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) =>
     request.type === "Put" && request.session?.sessionId === 1
@@ -305,7 +305,7 @@ test("session: writes that wait for room in one that is over are made in others"
   assert.deepEqual([served.length, new Set(served).size], [70, 70]);
 });
 
-test("session: a call that gives up while it opens fails no other waiting call", async (t) => {
+test("session: cancelling one write while the session opens does not fail the other waiting writes", async (t) => {
   const { group, client, leader } = await start(t, 1);
   const late = Promise.withResolvers<void>();
   leader.react = (request, connection) => {
@@ -330,7 +330,7 @@ test("session: a call that gives up while it opens fails no other waiting call",
   assert.equal(leader.count("OpenSession"), 1);
 });
 
-test("session: its opening ends when nobody waits for it, and the next write opens one", async (t) => {
+test("session: a pending open is abandoned when no write waits for it, and the next write opens a session", async (t) => {
   const { group, client, leader } = await start(t, 1);
   leader.react = (request) =>
     request.type === "OpenSession" ? "silence" : group.answer(leader, request);
@@ -345,7 +345,7 @@ test("session: its opening ends when nobody waits for it, and the next write ope
   assert.equal(group.sessionId, 1);
 });
 
-test("session: closed with the client", async (t) => {
+test("session: closing the client closes its session", async (t) => {
   const { group, client } = await start(t);
   await client.put("k", "v");
   const closing = group.node(0).next("CloseSession");
@@ -354,7 +354,7 @@ test("session: closed with the client", async (t) => {
 });
 
 // Rules: 52
-test("reads: none goes back behind what the client has seen, whichever node it asks", async (t) => {
+test("reads: a stale read on any node carries the client's last seen revision as minRevision", async (t) => {
   const { group, client } = await start(t);
   group.revision = 41;
   await client.put("k", "v");
@@ -364,7 +364,7 @@ test("reads: none goes back behind what the client has seen, whichever node it a
   assert.equal(last.minRevision, 42);
 });
 
-test("reads: a node that is behind or too old is passed over", async (t) => {
+test("reads: a node that replies behind or tooStale is skipped for another node", async (t) => {
   const { group, client } = await start(t);
   for (const node of group.nodes.slice(1)) {
     node.react = (request) =>

@@ -21,11 +21,11 @@ const CALLS: Record<string, (client: QuorateClient, options: RequestOptions) => 
 
 for (const [title, isSlow, ofClient, ofCall, seconds] of [
   ["the default timeout is 5 s on an ordinary cluster", false, {}, {}, 5],
-  ["the default timeout is 50 s on a slow cluster", true, {}, {}, 50],
-  ["a slow cluster leaves the client's timeout alone", true, { timeoutMs: 5000 }, {}, 5],
-  ["a slow cluster leaves a call's timeout alone", true, {}, { timeoutMs: 5000 }, 5],
+  ["the default timeout is 50 s on a --slow cluster", true, {}, {}, 50],
+  ["a --slow cluster does not change an explicit client timeout", true, { timeoutMs: 5000 }, {}, 5],
+  ["a --slow cluster does not change an explicit call timeout", true, {}, { timeoutMs: 5000 }, 5],
 ] as const) {
-  test(`${title}, before and after the first hello`, async (t) => {
+  test(`${title}, before and after the first handshake`, async (t) => {
     const node = (await cluster(t, 1)).node(0);
     node.hello = isSlow ? { isSlow } : {};
     node.react = () => "silence";
@@ -43,7 +43,7 @@ for (const [title, isSlow, ofClient, ofCall, seconds] of [
   });
 }
 
-test("a client with a short timeout does not repeat its session setup on a slow cluster", async (t) => {
+test("a client with a short timeout sends OpenSession only once to a --slow cluster", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   node.hello = { isSlow: true };

@@ -78,7 +78,7 @@ function streaming(group: ScriptedCluster, messages: (requestId: number) => Stre
   };
 }
 
-test("subscribe: hands over state, deltas, events, ticks and gaps, and remembers where it is", async (t) => {
+test("subscribe: delivers state, deltas, events, ticks and gaps, and tracks its resume position", async (t) => {
   const group = await cluster(t, 1);
   streaming(group, (requestId) => [
     { type: "StreamState", requestId, status: group.statusOf(group.node(0)) },
@@ -107,7 +107,7 @@ test("subscribe: hands over state, deltas, events, ticks and gaps, and remembers
   assert.equal(request.resume, null);
 });
 
-test("subscribe: asks to go on after the event that it is given", async (t) => {
+test("subscribe: sends the given resume position to the node", async (t) => {
   const group = await cluster(t, 1);
   streaming(group, (requestId) => [{ type: "StreamTick", requestId, monotonicMs: 1 }]);
   const resume = { bootId: "boot-of-n1", sequence: 42 };
@@ -118,7 +118,7 @@ test("subscribe: asks to go on after the event that it is given", async (t) => {
   assert.deepEqual(subscription.resume, resume);
 });
 
-test("subscribe: the end of the connection is told once, with the reason", async (t) => {
+test("subscribe: onDisconnect reports a closed or refused connection with the reason", async (t) => {
   const group = await cluster(t, 1);
   streaming(group, (requestId) => [{ type: "StreamTick", requestId, monotonicMs: 1 }]);
   const { ended, until } = follow(t, group);
@@ -132,7 +132,7 @@ test("subscribe: the end of the connection is told once, with the reason", async
   assert.equal(again.code, "refused");
 });
 
-test("subscribe: a refusal and a wrong answer end it", async (t) => {
+test("subscribe: an error reply or an unexpected reply type ends the subscription", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   node.react = ({ requestId }) => refusal(requestId, "overloaded");
@@ -147,7 +147,7 @@ test("subscribe: a refusal and a wrong answer end it", async (t) => {
   assert.equal((await follow(t, group).ended).code, "protocol");
 });
 
-test("subscribe: cancel ends the stream at the node, and nothing is told any more", async (t) => {
+test("subscribe: cancel sends one Cancel request, and no handler is called afterwards", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   streaming(group, (requestId) => [{ type: "StreamTick", requestId, monotonicMs: 1 }]);

@@ -83,7 +83,7 @@ test(
 );
 
 test(
-  "tracing: a write that moves to a new session publishes a retry",
+  "tracing: a write that is resent in a new session publishes a retry event",
   asCaller(async (t) => {
     const group = await cluster(t, 1);
     const client = clientOf(t, group);
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  "tracing: a write that is never sent ends with its code, and connections report each change once",
+  "tracing: an unsent write publishes its error code, and each connection state change is published once",
   asCaller(async (t) => {
     const group = await cluster(t, 1);
     const client = clientOf(t, group, { clientName: "billing" });
@@ -134,7 +134,7 @@ test(
 );
 
 test(
-  "tracing: a subscriber runs between the client's steps, and without one nothing is traced",
+  "tracing: subscribers are called asynchronously, and nothing is traced without a subscriber",
   asCaller(async (t) => {
     const client = clientOf(t, await cluster(t, 1));
     const types: string[] = [];
@@ -178,7 +178,7 @@ function assertPlain(value: unknown): void {
 }
 
 test(
-  "tracing: generated calls publish no key, value or credential, even if the node's errors quote them",
+  "tracing: events never contain a key, value or credential, even if the node's errors include them",
   asCaller(async (t) => {
     const random = new SeededRandom("tracing");
     const clusterKey = await createClusterKey("c1");

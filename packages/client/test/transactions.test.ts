@@ -45,7 +45,7 @@ async function answering(
 
 const kindsOf = (steps: Transaction["success"]): string => steps.map(({ kind }) => kind).join(" ");
 
-test("txn: what it says, and answers with the types of the steps that were done", async (t) => {
+test("txn: sends its conditions and both branches, and returns a typed response for each executed step", async (t) => {
   const { client, last } = await answering(t, {
     succeeded: true,
     responses: [
@@ -88,7 +88,7 @@ test("txn: what it says, and answers with the types of the steps that were done"
   );
 });
 
-test("txn: what cannot be meant is refused before anything is sent", async (t) => {
+test("txn: a malformed or oversized transaction is rejected before anything is sent", async (t) => {
   const { client, group } = await answering(t, { succeeded: true, responses: [] });
   const wrong: readonly unknown[] = [
     null,
@@ -114,7 +114,7 @@ test("txn: what cannot be meant is refused before anything is sent", async (t) =
   assert.equal(group.node(0).requests.length, 0);
 });
 
-test("txn: an answer to something else is the node's fault, and never a result", async (t) => {
+test("txn: a reply that does not match the request's steps fails the call with an unknown outcome", async (t) => {
   const { client } = await answering(t, {
     succeeded: true,
     responses: [{ kind: "put", prevKv: null }],
@@ -123,7 +123,7 @@ test("txn: an answer to something else is the node's fault, and never a result",
   await assert.rejects(client.txn(transaction, { timeoutMs: 300 }), { outcome: "unknown" });
 });
 
-test("put: with a lease or what was there before it is a transaction, else the released message", async (t) => {
+test("put: is sent as a Txn request with lease or prevKv, and as a plain Put otherwise", async (t) => {
   const leased = await answering(t, {
     succeeded: true,
     responses: [
@@ -149,7 +149,7 @@ test("put: with a lease or what was there before it is a transaction, else the r
   assert.equal(before.last().transaction.compare[0]?.operand, 0);
 });
 
-test("delete: with what was there before, and of a whole range", async (t) => {
+test("delete and deleteRange return the previous values with prevKv", async (t) => {
   const { client, last } = await answering(t, {
     succeeded: true,
     responses: [{ kind: "deleteRange", deleted: 1, prevKvs: [RECORD] }],
@@ -163,7 +163,7 @@ test("delete: with what was there before, and of a whole range", async (t) => {
   assert.deepEqual(new Uint8Array(operation.rangeEnd), bytes("l"));
 });
 
-test("put with a condition: a result tells what is there instead, an option fails", async (t) => {
+test("on a failed condition, putIfAbsent returns the current record, while put with ifRevision rejects", async (t) => {
   const { client, last } = await answering(t, {
     succeeded: false,
     responses: [{ kind: "range", kvs: [RECORD], count: 1, more: false }],
@@ -180,7 +180,7 @@ test("put with a condition: a result tells what is there instead, an option fail
   await assert.rejects(put, { code: "conditionFailed", outcome: "notApplied" });
 });
 
-test("get: its value can be read as text and JSON, and is the plain object that it was", async (t) => {
+test("get: the found value has text() and json() methods, and still equals a plain object", async (t) => {
   const group = await cluster(t);
   const client = new QuorateClient({ endpoints: group.endpoints }, steppedPlatform());
   t.after(() => client.close());
@@ -192,7 +192,7 @@ test("get: its value can be read as text and JSON, and is the plain object that 
   assert.deepEqual(Object.keys({ ...found }).length, 4);
 });
 
-test("a node of an earlier release is not sent what it does not know", async (t) => {
+test("a request that an older node does not support is not sent, and fails with notUpgraded", async (t) => {
   const group = await cluster(t, 1);
   const [node] = group.nodes;
   assert.ok(node !== undefined);
@@ -224,7 +224,7 @@ test("a node of an earlier release is not sent what it does not know", async (t)
   assert.deepEqual(await waiting, { revision: 8 });
 });
 
-test("a read that only an upgraded follower supports goes to it, past a member that is down", async (t) => {
+test("a read that only an upgraded follower supports is sent to that follower, even with a member down", async (t) => {
   const group = await cluster(t);
   const upgraded = group.node(2);
   await Promise.all([group.node(1).stop(), upgraded.stop()]);
@@ -246,7 +246,7 @@ test("a read that only an upgraded follower supports goes to it, past a member t
   }
 });
 
-test("refusals of the store are final, and told as they are", async (t) => {
+test("store errors such as keyNotFound are returned with their code and are not retried", async (t) => {
   const group = await cluster(t);
   const client = new QuorateClient(
     { endpoints: group.endpoints, timeoutMs: 60_000 },

@@ -81,7 +81,7 @@ async function nextOf(watch: Watch): Promise<string> {
     : `${value.revision}:${value.events.map(({ kv }) => kv.keyText()).join("")}`;
 }
 
-test("watch: one value for each revision, however many messages it takes", async (t) => {
+test("watch: yields one result per revision, even if the revision spans several messages", async (t) => {
   const { watch, stream } = await watched(t);
   const { events, request } = await stream();
   assert.equal(request.startRevision, 0);
@@ -100,7 +100,7 @@ test("watch: one value for each revision, however many messages it takes", async
   assert.equal(await nextOf(watch), "20:k");
 });
 
-test("watch: goes on at another node behind what it was told, notices included", async (t) => {
+test("watch: resumes on another node after the last complete revision or progress notification", async (t) => {
   const { watch, stream, group } = await watched(t, { prevKv: true, noDelete: true });
   const first = await stream();
   first.events(12, [event(12)]);
@@ -119,7 +119,7 @@ test("watch: goes on at another node behind what it was told, notices included",
   assert.equal(await pending, "18:ab");
 });
 
-test("watch: lives through the restart of all nodes", async (t) => {
+test("watch: resumes after all nodes restart", async (t) => {
   const { watch, stream, group } = await watched(t, { startRevision: 5 });
   const first = await stream();
   first.events(6, [event(5), event(6)]);
@@ -134,7 +134,7 @@ test("watch: lives through the restart of all nodes", async (t) => {
   assert.equal(await pending, "9:k");
 });
 
-test("watch: compacted ends it behind what it was told, and says from where to go on", async (t) => {
+test("watch: on compaction, delivers the buffered events and then fails with compactRevision", async (t) => {
   const { watch, stream } = await watched(t, { startRevision: 5 });
   const { events, connection, request } = await stream();
   events(5, [event(5)]);
@@ -149,7 +149,7 @@ test("watch: compacted ends it behind what it was told, and says from where to g
   assert.equal(await nextOf(watch), "end");
 });
 
-test("watch: refusals that pass are no reason to end it", async (t) => {
+test("watch: resumes after a transient error such as noLeader", async (t) => {
   const { watch, stream } = await watched(t);
   const first = await stream();
   first.events(12, [event(12)]);
@@ -159,7 +159,7 @@ test("watch: refusals that pass are no reason to end it", async (t) => {
   assert.equal(await nextOf(watch), "12:k");
 });
 
-test("watch: a program that is slow costs 1 MiB, and misses nothing", async (t) => {
+test("watch: buffers at most 1 MiB for a slow consumer, and loses no event", async (t) => {
   const { watch, stream, group } = await watched(t, { startRevision: 1 });
   const first = await stream();
   const quarter = 256 * 1024;
@@ -179,7 +179,7 @@ test("watch: a program that is slow costs 1 MiB, and misses nothing", async (t) 
   assert.deepEqual(told, ["1:k", "2:k", "3:k", "4:k", "5:k", "6:k", "7:k", "8:k"]);
 });
 
-test("watch: a revision that is larger than that comes whole to a program that waits", async (t) => {
+test("watch: a revision larger than the 1 MiB buffer is delivered in full to a waiting consumer", async (t) => {
   const { watch, stream } = await watched(t, { startRevision: 1 });
   const first = await stream();
   const pending = watch.next();
@@ -189,7 +189,7 @@ test("watch: a revision that is larger than that comes whole to a program that w
   assert.equal(value?.events.length, 8);
 });
 
-test("watch: ends without an error when it is left, and takes its stream back", async (t) => {
+test("watch: disposing ends the iteration without an error, and cancels the stream on the node", async (t) => {
   const { watch, stream, group } = await watched(t);
   const { request, connection } = await stream();
   await watch.opened;
@@ -203,7 +203,7 @@ test("watch: ends without an error when it is left, and takes its stream back", 
   assert.equal(await nextOf(watch), "end");
 });
 
-test("watch: its signal, its time without a node, and the end of the client end it", async (t) => {
+test("watch: fails when its signal aborts, when it times out without a node, or when the client closes", async (t) => {
   const caller = new AbortController();
   const { watch, client, group, stream } = await watched(t, { signal: caller.signal });
   await stream();
@@ -223,7 +223,7 @@ test("watch: its signal, its time without a node, and the end of the client end 
   assert.throws(() => client.watch("k"), { code: "closed" });
 });
 
-test("watch: leaves a node that was cut off from the cluster, and takes none that is as well", async (t) => {
+test("watch: moves from a partitioned node to a node that has a leader", async (t) => {
   const { stream, group } = await watched(t, {}, steppedPlatform(10));
   const first = await stream();
   const wellConnected = group.nodes.find(
@@ -246,7 +246,7 @@ test("watch: leaves a node that was cut off from the cluster, and takes none tha
   assert.equal(second.request.startRevision, 11);
 });
 
-test("watch: stays at its node while every node is too slow to serve a read", async (t) => {
+test("watch: does not switch nodes while every node is too slow to serve a read", async (t) => {
   // The test decides when the client checks its watch's node.
   const checks: (() => void)[] = [];
   const stepped = steppedPlatform();

@@ -51,7 +51,7 @@ function putCounts(group: ScriptedCluster): number[] {
 }
 
 // Rules: S27, S31
-test("put: finds the leader from any endpoint, and keeps to it", async (t) => {
+test("put: finds the leader through a follower's endpoint, and sends later writes there directly", async (t) => {
   const group = await cluster(t);
   group.leader = group.node(2);
   const client = clientOf(t, { endpoints: [group.node(0).address] });
@@ -65,7 +65,7 @@ test("put: finds the leader from any endpoint, and keeps to it", async (t) => {
 });
 
 // Rules: S27
-test("put: follows the address that a former leader names", async (t) => {
+test("put: follows a former leader's redirect to the new leader", async (t) => {
   const { group, client } = await start(t);
   await client.put("k", "1");
   const asked = group.node(1).count("Status");
@@ -77,7 +77,7 @@ test("put: follows the address that a former leader names", async (t) => {
   assert.equal(group.node(1).count("Status"), asked, "no search was needed");
 });
 
-test("put: is not redirected to a restarted node until that has caught up", async (t) => {
+test("put: is not sent to a restarted node until that node has caught up", async (t) => {
   const group = await cluster(t);
   const restarted = group.node(1);
   for (const node of group.nodes) node.hello = { epochs: [{ number: 1, id: 7, revision: 0 }] };
@@ -105,7 +105,7 @@ test("put: is not redirected to a restarted node until that has caught up", asyn
   );
 });
 
-test("put: two nodes that name each other are asked who leads, once both have been tried", async (t) => {
+test("put: breaks a redirect loop between two nodes by asking for their status", async (t) => {
   const group = await cluster(t, 2);
   const [first, second] = [group.node(0), group.node(1)];
   const client = clientOf(t, group);
@@ -125,7 +125,7 @@ test("put: two nodes that name each other are asked who leads, once both have be
   await client.put("k", "v");
 });
 
-test("put: the leader dies with it in hand: unknown, and never sent again", async (t) => {
+test("put without a session: if the leader dies, the outcome is unknown and the write is not resent", async (t) => {
   const { group, client } = await start(t);
   await client.put("k", "1");
   const leader = group.node(0);
@@ -144,7 +144,7 @@ test("put: the leader dies with it in hand: unknown, and never sent again", asyn
 });
 
 // Rules: S27
-test("put: a node that refuses connections is passed over", async (t) => {
+test("put: skips a node that refuses connections", async (t) => {
   const group = await cluster(t);
   group.leader = group.node(2);
   await group.node(0).stop();
@@ -153,7 +153,7 @@ test("put: a node that refuses connections is passed over", async (t) => {
   assert.deepEqual(putCounts(group), [0, 0, 1]);
 });
 
-test("put: a node that hangs before the hello is passed over at once", async (t) => {
+test("put: is not delayed by a node that hangs before the handshake", async (t) => {
   const group = await cluster(t);
   const { address: mute } = await rawServer(t, (socket) => socket.resume());
   const platform = steppedPlatform();
@@ -179,7 +179,7 @@ test("put: waits through an election, and is applied once", async (t) => {
   assert.deepEqual(putCounts(group), [1, 0, 1]);
 });
 
-test("put: a node that is down is dialed after 10 ms, while those that elect and do not wait are asked after 3", async (t) => {
+test("put: the first retry delay is 10 ms for a down node, and 3 ms for a node without a leader", async (t) => {
   const group = await cluster(t, 2);
   group.leader = null;
   await group.node(0).stop();
@@ -201,7 +201,7 @@ test("put: a node that is down is dialed after 10 ms, while those that elect and
   assert.equal(await firstPauseMs(group.node(1).address), 3);
 });
 
-test("put: a node that does not lead is asked to answer when it does, and not asked meanwhile", async (t) => {
+test("put: waits for a leader with one long-poll status request instead of repeated polls", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   group.leader = null;
@@ -231,7 +231,7 @@ test("put: a node that does not lead is asked to answer when it does, and not as
   );
 });
 
-test("put: many that wait for a leader ask no more than one would", async (t) => {
+test("put: many writes that wait for a leader share the same status requests", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, group);
@@ -247,7 +247,7 @@ test("put: many that wait for a leader ask no more than one would", async (t) =>
 });
 
 // Rules: S33
-test("put: no leader in time: not applied, and the error names missing nodes", async (t) => {
+test("put: without a leader, fails as noLeader and notApplied, and the error names the unreachable nodes", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, { endpoints: [group.node(0).address] }, { timeoutMs: 250 });
@@ -263,7 +263,7 @@ test("put: no leader in time: not applied, and the error names missing nodes", a
   assert.match(error.message, /n2 \(127\.0\.0\.1:\d+\): connection refused/u);
 });
 
-test("put: nobody listens anywhere: unreachable, not applied", async (t) => {
+test("put: fails as unreachable and notApplied if no endpoint accepts a connection", async (t) => {
   const group = await cluster(t, 2);
   for (const node of group.nodes) await node.stop();
   const client = clientOf(t, group, { timeoutMs: 150 });
@@ -276,7 +276,7 @@ test("put: nobody listens anywhere: unreachable, not applied", async (t) => {
   for (const attempt of error.attempts) assert.ok(attempt.error instanceof ConnectionError);
 });
 
-test("put: a leader that never answers: timeout, unknown", async (t) => {
+test("put: times out with an unknown outcome if the leader never replies", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) => (request.type === "Put" ? "silence" : group.answer(leader, request));
 
@@ -286,7 +286,7 @@ test("put: a leader that never answers: timeout, unknown", async (t) => {
   assert.deepEqual(putCounts(group), [1, 0, 0]);
 });
 
-test("put: what a node says it did not apply is sent again, what it does not know is not", async (t) => {
+test("put without a session: is retried after a transient notApplied error, but not after an unknown outcome", async (t) => {
   const { group, client, leader } = await start(t);
   for (const code of ["proposalDropped", "overloaded", "transferring", "stopping"] as const) {
     let refusals = 2;
@@ -307,7 +307,7 @@ test("put: what a node says it did not apply is sent again, what it does not kno
   assert.deepEqual(putCounts(group), [13, 0, 0]);
 });
 
-test("put: a refusal for good is reported at once", async (t) => {
+test("put: a permanent error such as tooLarge is returned without a retry", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) =>
     request.type === "Put" ? refusal(request.requestId, "tooLarge") : group.answer(leader, request);
@@ -315,7 +315,7 @@ test("put: a refusal for good is reported at once", async (t) => {
   assert.deepEqual(putCounts(group), [1, 0, 0]);
 });
 
-test("put: an answer of another kind breaks the protocol: unknown", async (t) => {
+test("put: a reply of the wrong type fails as connectionLost with an unknown outcome", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = ({ type, requestId }) =>
     type === "Put"
@@ -324,7 +324,7 @@ test("put: an answer of another kind breaks the protocol: unknown", async (t) =>
   assertFailed(await failureOf(client.put("k", "v")), "connectionLost", "unknown");
 });
 
-test("put: a leader of an earlier term is not believed", async (t) => {
+test("put: is not sent to a node that claims leadership in an earlier term", async (t) => {
   const group = await cluster(t);
   const [stale, current] = [group.node(0), group.node(1)];
   group.leader = current;
@@ -343,7 +343,7 @@ test("put: a leader of an earlier term is not believed", async (t) => {
   assert.deepEqual(putCounts(group), [0, 1, 0]);
 });
 
-test("put: keys and values outside the limits never leave the client", async (t) => {
+test("put: keys and values outside the size limits are rejected without connecting", async (t) => {
   const { group, client } = await start(t, 1);
   assertFailed(await failureOf(client.put("", "v")), "invalid", "notApplied");
   const longKey = new Uint8Array(4097).fill(1);
@@ -354,7 +354,7 @@ test("put: keys and values outside the limits never leave the client", async (t)
   assert.equal(group.node(0).connections.length, 0);
 });
 
-test("put: the caller's signal: unknown where a node has it, otherwise not applied", async (t) => {
+test("put: an aborted write has an unknown outcome if it was sent, and notApplied otherwise", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) => (request.type === "Put" ? "silence" : group.answer(leader, request));
   const sent = new AbortController();
@@ -369,7 +369,7 @@ test("put: the caller's signal: unknown where a node has it, otherwise not appli
   assert.deepEqual(putCounts(group), [1, 0, 0]);
 });
 
-test("close: ends what is under way with what is known of it, and takes nothing more", async (t) => {
+test("client.close: fails in-flight writes as unknown and reads as notApplied, and rejects new calls", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) =>
     request.type === "Status" ? group.answer(leader, request) : "silence";
@@ -387,7 +387,7 @@ test("close: ends what is under way with what is known of it, and takes nothing 
   assertFailed(await failureOf(client.put("k", "v")), "closed", "notApplied");
 });
 
-test("close: a write that waits for a leader was not applied", async (t) => {
+test("client.close: a write that is still waiting for a leader fails as notApplied", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, group);
@@ -397,7 +397,7 @@ test("close: a write that waits for a leader was not applied", async (t) => {
   assertFailed(await waiting, "closed", "notApplied");
 });
 
-test("put: more than the client holds at once is refused, not queued", async (t) => {
+test("put: fails with tooManyOutstanding when 4,096 calls are already pending", async (t) => {
   const group = await cluster(t, 1);
   group.node(0).react = (request) =>
     request.type === "Status" ? group.answer(group.node(0), request) : "silence";
@@ -409,13 +409,13 @@ test("put: more than the client holds at once is refused, not queued", async (t)
   assert.ok(settled.every(({ status }) => status === "rejected"));
 });
 
-test("moveLeader: goes to the leader and says who leads now", async (t) => {
+test("moveLeader: is sent to the leader, and returns the new leader and term", async (t) => {
   const { group, client } = await start(t);
   assert.deepEqual(await client.moveLeader("n2"), { leaderId: "n2", term: 4 });
   assert.equal(group.node(0).count("MoveLeader"), 1);
 });
 
-test("put: large values wait in the client while a node does not read, and had no effect then", async (t) => {
+test("put: large writes held back in the client by backpressure time out as notApplied", async (t) => {
   const group = await cluster(t, 1);
   const client = clientOf(t, group, { timeoutMs: 1500 });
   await client.put("k", "v");

@@ -20,7 +20,7 @@ test(`${SEEDS} seeds: every invariant holds after every event (§5, Figure 3)`, 
   t.diagnostic(`${campaign.eventCount} events in ${minutes} simulated minutes`);
 });
 
-test("equal seeds give equal histories, and others others", async () => {
+test("a simulation's trace is identical for the same seed and differs between seeds", async () => {
   const hashes = new Set<string>();
   for (const seed of TWICE) {
     const { traceHash } = await simulate(seed);

@@ -40,7 +40,7 @@ const BUGS = [
 ] as const;
 
 for (const [kind, run] of Object.entries(KINDS)) {
-  test(`kinds of runs: those with ${kind} find a planted Raft bug`, async () => {
+  test(`simulations with ${kind} catch a planted Raft bug`, async () => {
     for (const [Broken, invariant] of BUGS) {
       const parts: NodeParts = {
         judgesSteps: true,
@@ -51,7 +51,7 @@ for (const [kind, run] of Object.entries(KINDS)) {
   });
 }
 
-test("kinds of runs: restored disks may reuse later indexes, but not change what they had committed", async () => {
+test("simulations allow a restored disk to reuse later indexes, but catch a change to its committed entries", async () => {
   let Core = RaftCore;
   const stage = new Stage(new SeededRandom("fork"), null, {
     createCore: (...given) => new Core(...given),

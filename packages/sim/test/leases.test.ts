@@ -25,7 +25,7 @@ async function change(group: RaftGroup, command: KvCommand): Promise<KvResult> {
 }
 
 for (const seed of ["a", "b", "c"]) {
-  test(`lease: of 10 s ends 10 to 12 s after its last keep-alive, through five leader changes (${seed})`, async () => {
+  test(`lease: a 10 s lease expires 10 to 12 s after its last keep-alive, despite five leader changes (${seed})`, async () => {
     const group = new RaftGroup(5, { seed: `lease ${seed}`, hasHousekeeping: true });
     await group.checkOneLeader();
     await change(group, { kind: "upgrade", level: 2 });
@@ -58,7 +58,7 @@ for (const seed of ["a", "b", "c"]) {
   });
 }
 
-test("lease: has its whole time, though a new leader has not applied it when it takes its first command", async () => {
+test("lease: a lease lasts its full TTL even if a new leader accepts a command before applying the grant", async () => {
   const group = new RaftGroup(3, { seed: "behind", hasHousekeeping: true, delayMeanUs: 8000 });
   const old = await group.checkOneLeader();
   await change(group, { kind: "upgrade", level: 2 });

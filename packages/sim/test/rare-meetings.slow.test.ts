@@ -21,7 +21,7 @@ const MEETINGS: readonly {
   readonly provokes: (plan: SimulationPlan) => boolean;
 }[] = [
   {
-    claim: "a snapshot replaces a log that ends with a change of members (§7)",
+    claim: "a snapshot replaces a log that ends with a membership change (§7)",
     mark: "snapshotsOverChanges",
     overrides: { fabric: "messages", storage: "model" },
     runs: 4,
@@ -32,15 +32,14 @@ const MEETINGS: readonly {
       configuration.voters.length > 2,
   },
   {
-    claim:
-      "a leader with a lease is asked to read between a commit and its applying (Diss. §6.4.1)",
+    claim: "a lease read arrives between an entry's commit and its apply (Diss. §6.4.1)",
     mark: "leaseReads",
     overrides: { fabric: "messages", storage: "model" },
     runs: 4,
     provokes: ({ raft, turnMeanUs }) => raft.leaseReads && turnMeanUs > 0,
   },
   {
-    claim: "a follower is asked to read at once what was written (Diss. §6.4)",
+    claim: "a follower gets a read immediately after a write (Diss. §6.4)",
     mark: "readsBehindWrites",
     overrides: { fabric: "streams", storage: "model", ...QUIET },
     // A read that joins an earlier round is seen in about one run of four.
@@ -48,7 +47,7 @@ const MEETINGS: readonly {
     provokes: ({ promptReadShare }) => promptReadShare > 0.1,
   },
   {
-    claim: "a server with a real database starts again",
+    claim: "a server with a real database restarts",
     mark: "restarts",
     overrides: { fabric: "messages", storage: "sqlite" },
     runs: 1,
@@ -57,7 +56,7 @@ const MEETINGS: readonly {
 ];
 
 for (const { claim, mark, overrides, runs, provokes } of MEETINGS) {
-  test(`simulator: ${claim}`, async () => {
+  test(`simulator: invariants hold when ${claim}`, async () => {
     let met = 0;
     for (let seed = 1, left = runs; left > 0; seed++) {
       if (!provokes(planOf(seed, overrides))) continue;

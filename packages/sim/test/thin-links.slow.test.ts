@@ -15,7 +15,7 @@ function seedOf(shape: string): number {
 }
 
 for (const shape of ["all", "uplinks", "downlinks", "oneNode", "client"]) {
-  test(`thin links (${shape}): large values and a snapshot are sent once, without an election`, async () => {
+  test(`low-bandwidth links (${shape}): large values and a snapshot are sent once, without an election`, async () => {
     const seed = seedOf(shape);
     const { failure, coverage } = await simulate(seed, { overrides });
     if (failure !== null) assert.fail(describeFailure(seed, failure, { overrides }));

@@ -99,7 +99,7 @@ test("FrameDecoder: a body over several chunks survives the reuse of the chunks'
 });
 
 // Rules: 25
-test("FrameDecoder: refuses 4 GiB by the prefix alone, and everything after it", () => {
+test("FrameDecoder: refuses a 4 GiB length prefix at once, and all input after it", () => {
   const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   const refused = isFrameError("bodyTooLarge", 0xff_ff_ff_ff);
   const bodies: Uint8Array[] = [];
@@ -123,7 +123,7 @@ test("FrameDecoder: refuses an empty body", () => {
   assert.throws(() => decoder.push(prefix(0), () => {}), isFrameError("bodyEmpty", 0));
 });
 
-test("FrameDecoder: gives the bodies before a refused prefix of the same chunk", () => {
+test("FrameDecoder: delivers the frames that precede an invalid length prefix in the same chunk", () => {
   const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   const messages: WireMessage[] = [];
   const chunk = Buffer.concat([encodeFrame(PING), prefix(FRAME_BODY_MAX_BYTES + 1)]);
@@ -157,7 +157,7 @@ test("FrameDecoder: 1,000 announced bodies of 8 MiB cost less than 8 MiB until t
   assert.ok(grownBytes < 8 * 1024 * 1024, `${grownBytes} bytes`);
 });
 
-test("FrameDecoder: any bytes in any chunking end in bodies within the limit or a FrameError", () => {
+test("FrameDecoder: arbitrary input yields either bodies within the size limit or a FrameError", () => {
   const bodyMaxBytes = 64;
   const chunks = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 10 });
   const zeroPrefixed = chunks.map((rest) => [Uint8Array.of(0, 0, 0), ...rest]);

@@ -21,7 +21,7 @@ function has({ key, rangeEnd }: KeyRange, one: Buffer): boolean {
   return one.compare(key) >= 0 && (Buffer.of(0).equals(rangeEnd) || one.compare(rangeEnd) < 0);
 }
 
-test("legal bounds: select the same keys as the bounds that they replace", () => {
+test("withLegalBounds: overlong range bounds are shortened without changing which keys are selected", () => {
   const bounds = [...keysAfter("k"), ...keysAfter("\u00FF"), Buffer.from("l")];
   const keys = bounds.filter(({ length }) => length <= KEY_MAX_BYTES);
   for (const key of bounds) {

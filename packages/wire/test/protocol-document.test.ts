@@ -26,7 +26,7 @@ function exampleBytes(): Uint8Array {
   return Buffer.from(lines.map((line) => line.slice(0, 26).replaceAll(" ", "")).join(""), "hex");
 }
 
-test("protocol pages: the bytes of the example decode to its messages and are ours", () => {
+test("protocol docs: the hex example decodes to the documented messages and re-encodes to the same bytes", () => {
   const messages: WireMessage[] = [];
   const bytes = exampleBytes();
   new FrameDecoder(FRAME_BODY_MAX_BYTES).push(bytes, (body) => messages.push(decodeBody(body)));
@@ -35,7 +35,7 @@ test("protocol pages: the bytes of the example decode to its messages and are ou
   assert.deepEqual(new Uint8Array(Buffer.concat(messages.map(encodeFrame))), new Uint8Array(bytes));
 });
 
-test("protocol pages: give each message type its code", () => {
+test("protocol docs: every message type is listed with its code", () => {
   for (const [type, { code }] of Object.entries(CODECS)) {
     const hex = `0x${code.toString(16).padStart(2, "0")}`;
     const described = new RegExp(`\`${type}\` +(?:\\(${hex}|\\| ${hex}[ ,])`, "u");
@@ -43,7 +43,7 @@ test("protocol pages: give each message type its code", () => {
   }
 });
 
-test("protocol pages: name every refusal, error code, kind of event and status field", () => {
+test("protocol docs: every refusal code, error code, event kind and status field is listed", () => {
   for (const word of [...HELLO_REFUSAL_CODES, ...REQUEST_ERROR_CODES]) {
     assert.ok(DOCUMENT.includes(`| \`${word}\` `), `${word} has no row`);
   }

@@ -5,7 +5,7 @@ import fc from "fast-check";
 
 import { SequenceMap } from "../src/protocol/sequence-map.ts";
 
-test("SequenceMap: holds what a Map holds, also where keys want the same place", () => {
+test("SequenceMap: behaves like a Map, even when keys collide", () => {
   const keys = fc
     .tuple(fc.nat(20), fc.constantFrom(0, 64, 2 ** 31, 2 ** 52))
     .map(([low, high]) => low + high);

@@ -4,7 +4,7 @@ import test from "node:test";
 
 import { SOFTWARE_VERSION } from "@quorate/wire";
 
-test("software version: the code and all packages say the same", () => {
+test("SOFTWARE_VERSION matches the version in each package.json", () => {
   for (const folder of [
     "",
     "packages/wire/",

@@ -35,7 +35,7 @@ function makeFolder(t: TestContext, clusters: readonly ChaosCluster[]): string {
 }
 
 test(
-  "chaos cluster: a start that fails ends the nodes that it had started",
+  "chaos cluster: a failed start stops the nodes that were already started",
   { skip: process.platform === "linux" ? false : "looks into /proc" },
   async (t) => {
     const folder = makeFolder(t, []);
@@ -51,7 +51,7 @@ test(
   },
 );
 
-test("chaos on loopback: a restarted node gets its link fault again while another is active", async (t) => {
+test("chaos on loopback: a link fault is reapplied to a restarted node while a second fault is active", async (t) => {
   const network = new LoopbackNetwork("a test");
   const clusters: ChaosCluster[] = [];
   const cluster = await start(makeFolder(t, clusters), network);

@@ -17,7 +17,7 @@ const INERT: readonly Fault[] = FAULTS.filter(({ kind }) => kind === "kill").map
   run: () => Promise.resolve({ kind: "idle", why: "it is inert" }),
 }));
 
-test("chaos: a run whose faults never take effect, and a history that was tampered with, are rejected", async (t) => {
+test("chaos: a run fails if its faults never take effect or its history contains a stale read", async (t) => {
   const directory = makeRunDirectory();
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const load = ["--clients", "8", "--rate", "200"];

@@ -19,7 +19,7 @@ const HISTORY_BYTES = 20_000;
 const ENDS: readonly { title: string; end: (child: ChildProcess) => void }[] = [
   { title: "Ctrl-C", end: (child) => void child.kill("SIGINT") },
   {
-    title: "the end of the process that started it",
+    title: "its parent process exits,",
     end: (child) => child.disconnect(),
   },
 ];

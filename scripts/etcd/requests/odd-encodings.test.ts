@@ -8,7 +8,7 @@ import { GeneratedCalls } from "./generated-calls.ts";
 import { oddJson } from "./odd-json.ts";
 import { type Fields, oddProtobuf } from "./odd-protobuf.ts";
 
-test("etcd API: odd encodings of generated requests decode like the usual one, in protobuf and JSON", () => {
+test("etcd API: non-canonical protobuf and JSON encodings of a request decode like the canonical encoding", () => {
   const random = new SeededRandom("odd encodings");
   const calls = new GeneratedCalls(random);
   for (let round = 0; round < 400; round++) {

@@ -9,7 +9,7 @@ function namesOf(name: MethodName, message: Fields, theirs: string, ours: string
   return "names" in result ? result.names : null;
 }
 
-test("etcd proof: a long key excuses only the refusal of a put, or of a permission without keys", () => {
+test("etcd comparison: refusing an overlong key is tolerated only for a put or a single-key permission", () => {
   const key = Buffer.alloc(4097, "k");
   const open = { key, rangeEnd: Buffer.of(0) };
   const limits = REFUSALS.find(({ differs }) => differs === "limits");
@@ -26,7 +26,7 @@ test("etcd proof: a long key excuses only the refusal of a put, or of a permissi
   }
 });
 
-test("etcd proof: only the ties of a sort may differ", () => {
+test("etcd comparison: sorted results may differ from etcd's only among ties", () => {
   /** Each record is a letter for its key, and a digit for its version. */
   const range = (records: string, more = false): string => {
     const kvs = records.split(" ").map(([key, version]) => ({ key, version }));
@@ -48,7 +48,7 @@ test("etcd proof: only the ties of a sort may differ", () => {
   }
 });
 
-test("etcd proof: a watch response has whole revisions, and a header that covers them", () => {
+test("etcd comparison: watch events may be batched differently, but only in whole revisions up to the header's", () => {
   const response = (revision: number, ...revisions: number[]): string => {
     const events = revisions.map((one) => ({ kv: { mod_revision: `${one}` } }));
     return `${JSON.stringify({ header: { revision: `${revision}` }, events })}\n`;

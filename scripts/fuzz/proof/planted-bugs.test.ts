@@ -29,7 +29,7 @@ async function firstFinding(target: Target): Promise<Finding> {
   return assert.fail(`the bug went unnoticed through ${EXECUTIONS_MAX} inputs`);
 }
 
-test("fuzz: a decoder that trusts a length prefix is found, by a few bytes", async () => {
+test("fuzz: finds a decoder that trusts a length prefix, with an input of a few bytes", async () => {
   class TrustingDecoder extends FrameDecoder {
     override push(chunk: Uint8Array, onBody: (body: Uint8Array) => void): void {
       if (chunk.length >= 4) {
@@ -46,7 +46,7 @@ test("fuzz: a decoder that trusts a length prefix is found, by a few bytes", asy
   assert.ok(input.length <= 8, `${input.length} bytes`);
 });
 
-test("fuzz: a decoder that drops a frame that is cut between chunks is found", async () => {
+test("fuzz: finds a decoder that drops frames split across chunks", async () => {
   class ForgetfulDecoder implements Decoder {
     push(chunk: Uint8Array, onBody: (body: Uint8Array) => void): void {
       new FrameDecoder(16 * 1024).push(chunk, onBody);
@@ -59,7 +59,7 @@ test("fuzz: a decoder that drops a frame that is cut between chunks is found", a
   assert.ok(input.length <= 8, `${input.length} bytes`);
 });
 
-test("fuzz: a decoder that keeps views of a chunk for too long is found", async () => {
+test("fuzz: finds a decoder that keeps views of a chunk for too long", async () => {
   class ViewingDecoder implements Decoder {
     readonly #decoder = new FrameDecoder(16 * 1024);
     #late: (() => void) | null = null;
@@ -77,7 +77,7 @@ test("fuzz: a decoder that keeps views of a chunk for too long is found", async 
   assert.match((await firstFinding(target)).what, /frame \d+ has other bytes|gives \d+ frames/u);
 });
 
-test("fuzz: an exception that is not meant, a hang and a lie about a message are found", async () => {
+test("fuzz: finds an unexpected exception, a hang and a round-trip mismatch", async () => {
   const bodies = FRAMES.map(bodyOf);
   const sound = messagesTarget("messages", bodies);
   const planted: readonly (readonly [RegExp, Target["check"]])[] = [
@@ -112,7 +112,7 @@ test("fuzz: an exception that is not meant, a hang and a lie about a message are
   }
 });
 
-test("fuzz: a port that decodes a compressed request without counting its fields is found", async () => {
+test("fuzz: finds a gRPC handler that decodes a compressed request without limiting its field count", async () => {
   const targets = etcdRequestTargets(({ request }, message) => {
     try {
       return request.decode(message);
@@ -132,7 +132,7 @@ test("fuzz: a regular expression that takes quadratic time is found", async () =
   assert.match((await firstFinding(target)).what, /^TooCostly: .* takes/u);
 });
 
-test("fuzz: sound inputs that are refused are a finding: nothing was tried otherwise", async () => {
+test("fuzz: a target that refuses its own valid seed inputs is reported", async () => {
   const target = messagesTarget("messages", [Uint8Array.of(0x91, 0x7f)]);
   const { what } = await firstFinding(target);
   assert.match(what, new RegExp(`${new Broken("").name}: a sound input is refused`, "u"));

@@ -13,7 +13,7 @@ interface Failed {
   readonly replay: string;
 }
 
-test("simulate: many seeds on several threads, two of them twice, are one JSON object", async () => {
+test("simulate: --json prints one summary for several seeds run on several threads", async () => {
   const { stdout, stderr, code } = await run("--seeds", "6", "--workers", "2", "--json");
   assert.equal(stderr, "", "no progress off a terminal");
   assert.equal(code, 0, stdout);
@@ -31,7 +31,7 @@ test("simulate: many seeds on several threads, two of them twice, are one JSON o
   assert.equal(result["events"], campaign.eventCount, "threads change nothing about a seed");
 });
 
-test("simulate: a planted bug fails the run, and the smaller run that is found fails alike", async () => {
+test("simulate: a planted bug fails the run, and --shrink finds a smaller run with the same violation", async () => {
   const { stdout, stderr, code } = await run("--canary", "--seeds", "8", "--shrink", "--json");
   assert.equal(code, 1);
   removeSaved(stdout);

@@ -16,7 +16,7 @@ const VIOLATIONS = {
 };
 
 for (const [name, invariant] of Object.entries(VIOLATIONS)) {
-  test(`runs with etcd's clients find ${name}`, async (t) => {
+  test(`simulations with etcd clients catch the mutant ${name}`, async (t) => {
     const mutant = MUTANTS.find((one) => one.name === name);
     assert.ok(mutant !== undefined);
     await firstBrokenSeed(t, mutant, "etcd", new RegExp(`^${invariant}$`, "u"));

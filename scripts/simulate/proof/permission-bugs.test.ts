@@ -3,7 +3,7 @@ import { SIMULATED_PERMISSION_MUTANTS } from "../../mutants/catalogue/permission
 import { firstBrokenSeed } from "./mutant-runs.ts";
 
 for (const mutant of SIMULATED_PERMISSION_MUTANTS) {
-  test(`runs with permissions find ${mutant.name}`, async (t) => {
+  test(`simulations with permissions catch the mutant ${mutant.name}`, async (t) => {
     await firstBrokenSeed(t, mutant, "permissions", /^(?:Permissions Hold|Permitted Is Served)$/u);
   });
 }

@@ -6,7 +6,7 @@ import { refusedRestore } from "../../src/restore/archive-wording.ts";
 const BEFORE = { revision: 3, timeMs: 3000 };
 const AFTER = { revision: 8, timeMs: 8000 };
 
-test("a restore into a gap reports no damage, and offers the points on both sides", () => {
+test("restoring to a point in an archive gap reports the gap and suggests the points on both sides", () => {
   const error = refusedRestore("a", {
     kind: "broken",
     problems: [{ name: "c/h/log", what: "never archived", index: 4, isGap: true }],
@@ -17,7 +17,7 @@ test("a restore into a gap reports no damage, and offers the points on both side
   assert.match(JSON.stringify(error), /--to \S+:03\.000Z.*--to \S+:08\.000Z +\(revision 8/u);
 });
 
-test("the spans from a listing are not presented as continuous", () => {
+test("a refused restore warns that the listed time spans may contain gaps", () => {
   const lineages = [{ folder: "c/h", span: { from: BEFORE, to: AFTER } }];
   for (const kind of ["ambiguous", "outside"] as const) {
     assert.match(
@@ -27,7 +27,7 @@ test("the spans from a listing are not presented as continuous", () => {
   }
 });
 
-test("no point is offered if there is no archive, or nothing precedes the damage", () => {
+test("no restore point is suggested if the archive is missing or is damaged from its start", () => {
   assert.equal(
     refusedRestore("a", { kind: "outside", histories: [] }).message,
     "there is no archive in a",

@@ -75,7 +75,7 @@ async function checkEnd(archive: MemoryArchive, cluster: StoredCluster, { to }: 
 }
 
 for (let seed = 1; seed <= scaled(4, 100); seed++) {
-  test(`archive: it is called intact only if every point is still restored exactly (seed ${seed})`, async () => {
+  test(`archive: status reports intact only if every point still restores exactly (seed ${seed})`, async () => {
     const { cluster, objects } = await archiveOf(seed);
     const whole = new MemoryArchive(objects);
     const before = await statusOf(whole);

@@ -11,12 +11,12 @@ import { fileHandles, mockBuiltin, systemError } from "../../../node/test/storag
 
 const BYTES = Buffer.from("value");
 
-test("a directory keeps the promises of a target", async (t) => {
+test("DirectoryTarget satisfies the archive target contract", async (t) => {
   const folder = temporaryFolder(t);
   await checkTargetContract(new DirectoryTarget(join(folder, "new/archive")), folder);
 });
 
-test("files and folders are private, and a folder goes with its last file", async (t) => {
+test("DirectoryTarget creates owner-only files and folders, and removes a folder with its last file", async (t) => {
   const root = join(temporaryFolder(t), "archive");
   const target = new DirectoryTarget(root);
   await target.put("a/b/c", BYTES);
@@ -36,7 +36,7 @@ test("the partial file of a crashed writer is never listed, and is removed once 
   assert.deepEqual(readdirSync(root), [".quorate-partial-new"]);
 });
 
-test("a directory that disappears, as an unmounted one does, is unreachable and not empty", async (t) => {
+test("an archive directory that disappears is reported as unreachable, not as empty", async (t) => {
   const root = join(temporaryFolder(t), "archive");
   const target = new DirectoryTarget(root);
   await target.put("a", BYTES);
@@ -46,13 +46,13 @@ test("a directory that disappears, as an unmounted one does, is unreachable and 
   await assert.rejects(collect(target.list("")), { failure: "unreachable" });
 });
 
-test("a file in place of the directory is refused", async (t) => {
+test("DirectoryTarget refuses a put if its root path is a regular file", async (t) => {
   const root = join(temporaryFolder(t), "archive");
   writeFileSync(root, "");
   await assert.rejects(new DirectoryTarget(root).put("a", BYTES), { failure: "denied" });
 });
 
-test("a dangling link is not listed, and an old foreign file is not removed", async (t) => {
+test("DirectoryTarget lists no dangling symlink, and does not clean up old unrelated files", async (t) => {
   const root = temporaryFolder(t);
   await fs.symlink("gone", join(root, "link"));
   writeFileSync(join(root, "notes"), "");
@@ -65,7 +65,7 @@ test("a dangling link is not listed, and an old foreign file is not removed", as
   );
 });
 
-test("without hard links a create still replaces nothing, but a disk error fails it", async (t) => {
+test("DirectoryTarget.create does not overwrite when hard links are unsupported, and fails on EIO", async (t) => {
   const root = temporaryFolder(t);
   const target = new DirectoryTarget(root);
   let code = "ENOTSUP";
@@ -78,7 +78,7 @@ test("without hard links a create still replaces nothing, but a disk error fails
   assert.deepEqual(readdirSync(root), ["a"]);
 });
 
-test("a folder that cannot be synced is tolerated, but a failed sync is not", async (t) => {
+test("DirectoryTarget ignores an unsupported directory fsync, but fails on an fsync I/O error", async (t) => {
   const target = new DirectoryTarget(temporaryFolder(t));
   let error = systemError("EINVAL");
   t.mock.method(await fileHandles(), "sync", () => Promise.reject(error));
@@ -89,7 +89,7 @@ test("a folder that cannot be synced is tolerated, but a failed sync is not", as
   await assert.rejects(target.delete("a"), error);
 });
 
-test("after its signal, a directory fails with the signal's reason", async (t) => {
+test("DirectoryTarget rejects with the abort reason once its signal is aborted", async (t) => {
   const reason = systemError("EINTR");
   const target = new DirectoryTarget(temporaryFolder(t), AbortSignal.abort(reason));
   await assert.rejects(target.put("a", BYTES), reason);

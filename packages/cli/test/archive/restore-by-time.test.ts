@@ -55,7 +55,7 @@ function expectedAt({ stamps }: StoredCluster, timeMs: number): number | string 
 }
 
 for (let seed = 1; seed <= scaled(sampled(6), 60); seed++) {
-  test(`archive: a time gives what the history shows, whatever the clocks do (seed ${seed})`, async () => {
+  test(`archive: a restore by time matches the store's history despite clock skew and jumps (seed ${seed})`, async () => {
     const { world, cluster, clock, random, restart, outcomeAt } = scene(`clocks ${seed}`, 4000);
     // Frequent full backups, of which none expires.
     world.remove = () => undefined;
@@ -90,7 +90,7 @@ for (let seed = 1; seed <= scaled(sampled(6), 60); seed++) {
   });
 }
 
-test("archive: a full backup with a later delete is not used, at the start or after a gap", async () => {
+test("archive: a restore by time does not use a full backup that includes a later delete", async () => {
   const { cluster, clock, kill, restart, outcomeAt } = scene("no log");
   cluster.followerErrorMs = -40_000;
   for (const refusal of ["outside", "broken"]) {
@@ -107,7 +107,7 @@ test("archive: a full backup with a later delete is not used, at the start or af
   }
 });
 
-test("archive: a clock that went back before the first backup is noticed, and a revision is offered", async () => {
+test("archive: a restore by time suggests --to-rev if the clock went back before the first backup", async () => {
   const { cluster, archive, restart } = scene("before");
   for (const errorMs of [40_000, 0]) {
     cluster.clockErrorMs = errorMs;
@@ -120,7 +120,7 @@ test("archive: a clock that went back before the first backup is noticed, and a 
   assert.match(JSON.stringify(refusedRestore("a", result)), /--to-rev 2 /u);
 });
 
-test("archive: a follower whose clock is ahead does not extend its end", async () => {
+test("archive: a follower whose clock is ahead does not extend the restorable time range", async () => {
   for (const isReleased of [false, true]) {
     const { cluster, clock, archive, restart, outcomeAt } = scene("ahead");
     Object.assign(cluster, { isReleased, isLeaderRead: !isReleased, followerErrorMs: 40_000 });
@@ -133,7 +133,7 @@ test("archive: a follower whose clock is ahead does not extend its end", async (
   }
 });
 
-test("archive: nor does a leader whose clock was ahead for a moment", async () => {
+test("archive: a leader whose clock was briefly ahead does not extend the restorable time range", async () => {
   const { cluster, clock, restart, outcomeAt } = scene("jump");
   await restart();
   cluster.clockErrorMs = DAY_MS;
@@ -145,7 +145,7 @@ test("archive: nor does a leader whose clock was ahead for a moment", async () =
   assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
 });
 
-test("archive: a jump of the clock in which nothing changed hides neither the end nor a gap", async () => {
+test("archive: after a clock jump without writes, times past the end or in a gap are still refused", async () => {
   const { cluster, clock, archive, kill, restart, outcomeAt } = scene("quiet jump");
   await restart();
   cluster.write();
@@ -169,7 +169,7 @@ test("archive: a jump of the clock in which nothing changed hides neither the en
   assert.equal(await outcomeAt(refusal.newest?.timeMs ?? 0), 1);
 });
 
-test("archive: a restore warns if a clock may have gone back in a later gap, or before the end", async () => {
+test("archive: a restore by time warns of missing changes if the clock may have gone back", async () => {
   for (const isBackBeforeEnd of [false, true]) {
     const { cluster, clock, kill, restart, warningsAt } = scene("unseen");
     await restart();
@@ -197,7 +197,7 @@ test("archive: a restore warns if a clock may have gone back in a later gap, or 
   }
 });
 
-test("archive: a slow follower does not hide that a backup's leases may be newer", async () => {
+test("archive: a restore warns that a backup's leases may be newer, even if its sender's clock is behind", async () => {
   const { cluster, clock, kill, restart, warningsAt } = scene("slow sender");
   cluster.followerErrorMs = -40_000;
   // Before the first full backup, and then in a gap.
@@ -216,7 +216,7 @@ test("archive: a slow follower does not hide that a backup's leases may be newer
   }
 });
 
-test("archive: a time is found without reading the segments of other groups", async () => {
+test("archive: a restore by time skips the log segments of unrelated segment groups", async () => {
   const { cluster, clock, archive, restart, outcomeAt } = scene("groups");
   for (let step = 0; step < 55; step++) {
     if (step === 0 || step === 40) await restart();
@@ -229,7 +229,7 @@ test("archive: a time is found without reading the segments of other groups", as
   assert.ok(unread.size >= 10, `${unread.size} were not read`);
 });
 
-test("archive: renewals share a segment for minutes, but a grant, a user and an expiry do not wait", async () => {
+test("archive: lease renewals are batched for minutes, but grants, expiries and new users are not delayed", async () => {
   const { cluster, clock, archive, archivers, restart, outcomeAt } = scene("lease");
   const assertArchived = async (): Promise<void> => {
     await clock.pass(2000);
@@ -259,7 +259,7 @@ test("archive: renewals share a segment for minutes, but a grant, a user and an 
   await assertArchived();
 });
 
-test("archive: an expiry does not wait if a node shows its revision before its entry", async () => {
+test("archive: a lease expiry is archived promptly even if the node reports the revision before the entry", async () => {
   const { cluster, clock, archive, restart } = scene("partly applied");
   cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   await restart();

@@ -78,7 +78,7 @@ async function scripted(
   return { target: new S3Target(settings, { signal, failsFast, timing }), requests };
 }
 
-test("the bucket's URL follows the region, the bucket's name and the endpoint", () => {
+test("S3: the bucket URL is derived from the region, the bucket name and the endpoint", () => {
   const urlOf = (text: string, variables: Record<string, string>): string =>
     readS3Settings(text, { ...KEYS, ...variables }).bucketUrl;
   assert.equal(urlOf("s3://abc", {}), "https://abc.s3.us-east-1.amazonaws.com");
@@ -99,7 +99,7 @@ test("the bucket's URL follows the region, the bucket's name and the endpoint", 
   );
 });
 
-test("bad targets and variables are refused, without repeating a secret", () => {
+test("S3: invalid URLs and environment variables are rejected without printing secrets", () => {
   const cases: [string, Record<string, string>][] = [
     ...["", "s3://", "gs://abc", "s3://abc/../d", "s3://id:hidden@abc"].map(
       (text): [string, typeof KEYS] => [text, KEYS],
@@ -120,7 +120,7 @@ test("bad targets and variables are refused, without repeating a secret", () => 
   }
 });
 
-test("the signature covers the body and the session token", async (t) => {
+test("S3: the request signature covers the body and the session token", async (t) => {
   const { target, requests } = await scripted(t, [reply(200)]);
   await target.put("a b", BYTES);
   assert.equal(requests[0]?.url, "/bucket/p/a%20b");
@@ -131,7 +131,7 @@ test("the signature covers the body and the session token", async (t) => {
   );
 });
 
-test("only NoSuchKey means missing, and only passing failures are retried", async (t) => {
+test("S3: only NoSuchKey is reported as missing, and only transient failures are retried", async (t) => {
   const cut: Reply = (response) =>
     void response.writeHead(200, { "content-length": 9 }).write("half", () => response.destroy());
   const cases = [
@@ -152,7 +152,7 @@ test("only NoSuchKey means missing, and only passing failures are retried", asyn
   }
 });
 
-test("a silent server is unreachable, and a signal ends the wait for one", async (t) => {
+test("S3: a request to an unresponsive server times out as unreachable, and can be aborted", async (t) => {
   const impatient = await scripted(t, [SILENCE], { idleMs: 10 });
   await assert.rejects(impatient.target.get("a"), { failure: "unreachable" });
   const stop = new AbortController();
@@ -160,7 +160,7 @@ test("a silent server is unreachable, and a signal ends the wait for one", async
   await assert.rejects(target.get("a"), /stopped/u);
 });
 
-test("a redirect is not followed, and names the bucket's region", async (t) => {
+test("S3: a redirect is not followed, and the error names the bucket's region", async (t) => {
   const headers = { "x-amz-bucket-region": "eu-west-1", location: "/elsewhere" };
   const { target, requests } = await scripted(t, [refusal(301, "PermanentRedirect", headers)]);
   await assert.rejects(target.get("a"), {
@@ -180,7 +180,7 @@ test("after a refusal for a skewed clock, requests are signed with the server's 
   assert.match(String(requests[1]?.headers["x-amz-date"]), /^20000101T12/u);
 });
 
-test("a create whose reply was lost, or that met a concurrent request, succeeds", async (t) => {
+test("S3: a conditional create succeeds despite a lost reply or a conflicting concurrent request", async (t) => {
   const exists = refusal(412, "PreconditionFailed");
   const conflict = refusal(409, "ConditionalRequestConflict");
   const { target } = await scripted(t, [exists, conflict, RESET, exists, reply(200, "value")]);
@@ -198,7 +198,7 @@ test("a server without conditional writes is refused before it can overwrite any
   }
 });
 
-test("a listing goes on after an empty page, repeats a broken one, and is sorted", async (t) => {
+test("S3: a listing continues after an empty page, retries a truncated page, and is sorted", async (t) => {
   const page = (token: string | null, ...keys: string[]): string => {
     const more =
       token === null
@@ -222,7 +222,7 @@ test("a listing goes on after an empty page, repeats a broken one, and is sorted
   await assert.rejects(collect(looping.target.list("")), /several pages/u);
 });
 
-test("an upload outlasts an outage, but an error inside its last 200 fails it and drops its parts", async (t) => {
+test("S3: a multipart upload survives an outage, but aborts if its final 200 reply contains an error", async (t) => {
   const file = join(temporaryFolder(t), "large");
   writeFileSync(file, Buffer.alloc(9 * 1024 * 1024));
   const begun =
@@ -242,7 +242,7 @@ test("an upload outlasts an outage, but an error inside its last 200 fails it an
   );
 });
 
-test("a restore outlasts an outage, unless the server has never replied", async (t) => {
+test("S3: a download for a restore retries through an outage, unless the server has never replied", async (t) => {
   const { target } = await scripted(t, [...OUTAGE, reply(200, "value")], { failsFast: false });
   assert.deepEqual(await target.get("a"), BYTES);
   const misnamed = await scripted(t, [RESET], { failsFast: false });
@@ -250,7 +250,7 @@ test("a restore outlasts an outage, unless the server has never replied", async 
   assert.equal(misnamed.requests.length, 3);
 });
 
-test("an upload may take any time while it moves, and ends once it has stalled", async (t) => {
+test("S3: a slow upload does not time out while it makes progress, and a stalled upload is retried", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   // 160 kbit/s, so it takes a quarter of an hour.
   const onBytes = (count: number): unknown => nextTurn().then(() => t.mock.timers.tick(count / 20));
@@ -266,7 +266,7 @@ test("an upload may take any time while it moves, and ends once it has stalled",
   assert.equal(requests.length, 3);
 });
 
-test("HTTPS goes through a tunnel of the proxy, whose refusal is named without the password", async (t) => {
+test("S3: HTTPS is tunnelled through the proxy, and a proxy's 407 is reported without the password", async (t) => {
   const proxy = createProxy().on("connect", ({ url = "", headers }, socket) => {
     socket.on("error", () => null);
     if (headers["proxy-authorization"] !== `Basic ${btoa("id:p@ss")}`) {
@@ -312,7 +312,7 @@ test("NO_PROXY takes domains, ports, addresses and networks", () => {
   }
 });
 
-test("a mistyped address is not taken for a directory", async () => {
+test("a mistyped archive URL is rejected instead of being treated as a directory", async () => {
   const slips = ["s3:/b/p", "s3:b", "S3//b", "s3;//b", " s3://b", "'s3://b'", "/srv/s3://b"];
   const hosts = ["https:/a.example", "a.example:9000/b", "me@nas:b", "b.s3.amazonaws.com/p"];
   for (const text of [...slips, ...hosts, "s3.a.example/b"]) {
@@ -324,7 +324,7 @@ test("a mistyped address is not taken for a directory", async () => {
   }
 });
 
-test("a folder that is named like an address is accepted only if it holds an archive", async (t) => {
+test("a folder whose name looks like a URL is accepted only if it contains an archive", async (t) => {
   const before = process.cwd();
   t.after(() => process.chdir(before));
   process.chdir(temporaryFolder(t));
@@ -338,7 +338,7 @@ test("a folder that is named like an address is accepted only if it holds an arc
   }
 });
 
-test("an empty object streams nothing, and only a missing one counts as deleted", async (t) => {
+test("S3: an empty object streams no bytes, and a delete ignores NoSuchKey but not AccessDenied", async (t) => {
   const { target } = await scripted(t, [
     reply(416),
     refusal(404, "NoSuchKey"),
@@ -349,7 +349,7 @@ test("an empty object streams nothing, and only a missing one counts as deleted"
   await assert.rejects(target.delete("a"), { failure: "denied" });
 });
 
-test("an upload is dropped if its file shrinks, and a small file takes one request", async (t) => {
+test("S3: a multipart upload is aborted if its file shrinks, and a small file needs one request", async (t) => {
   const file = join(temporaryFolder(t), "large");
   writeFileSync(file, Buffer.alloc(9 * 1024 * 1024));
   const shrink: Reply = (response) => {
@@ -365,7 +365,7 @@ test("an upload is dropped if its file shrinks, and a small file takes one reque
   );
 });
 
-test("a refusal that arrives during a large upload ends it", async (t) => {
+test("S3: a 403 that arrives during a large upload fails the upload", async (t) => {
   const server = createProxy((_request, response) =>
     response.writeHead(403, { "content-length": 0 }).flushHeaders(),
   );
@@ -374,7 +374,7 @@ test("a refusal that arrives during a large upload ends it", async (t) => {
   await assert.rejects(target.put("a", Buffer.alloc(8_000_000)), { failure: "denied" });
 });
 
-test("a proxy is refused on a Node.js that would bypass it", (t) => {
+test("S3: HTTPS_PROXY is rejected on a Node.js version that would ignore it", (t) => {
   const { node } = process.versions;
   Object.defineProperty(process.versions, "node", { value: "24.4.1" });
   t.after(() => Object.defineProperty(process.versions, "node", { value: node }));
@@ -384,6 +384,6 @@ test("a proxy is refused on a Node.js that would bypass it", (t) => {
   );
 });
 
-test("a bucket's location has no final slash", () => {
+test("trailing slashes are removed from an S3 archive location", () => {
   assert.equal(archiveAt("s3://abc/d//"), "s3://abc/d");
 });

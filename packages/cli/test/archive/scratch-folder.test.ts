@@ -31,7 +31,7 @@ function plant(name: string, file = "backup"): string {
   return folder;
 }
 
-test("scratch folder: that of a killed process is removed, and not that of a running one", async (t) => {
+test("scratch folder: cleanup removes the folders of dead processes and keeps those of running processes", async (t) => {
   const nameOf = await prepare(t);
   const running = plant(nameOf(process.ppid));
   plant(nameOf(DEAD));
@@ -40,7 +40,7 @@ test("scratch folder: that of a killed process is removed, and not that of a run
   assert.deepEqual(new Set(fs.readdirSync(tmpdir())), new Set([basename(running), basename(own)]));
 });
 
-test("scratch folder: an operator's folders and files stay, also behind a link", async (t) => {
+test("scratch folder: cleanup keeps an operator's folders and files, including symlink targets", async (t) => {
   const nameOf = await prepare(t);
   const dated = plant("quorate-restore-20261230-103027");
   fs.symlinkSync(dated, join(tmpdir(), nameOf(DEAD)));
@@ -54,7 +54,7 @@ test("scratch folder: an operator's folders and files stay, also behind a link",
   for (const file of files) assert.ok(fs.existsSync(file), file);
 });
 
-test("scratch folder: that of another host or container stays while its process touches it", async (t) => {
+test("scratch folder: cleanup keeps a folder of another host or container while its mtime is recent", async (t) => {
   t.mock.timers.enable({ apis: ["setInterval"] });
   const nameOf = await prepare(t);
   const live = [DEAD, process.pid].map((pid) => plant(nameOf(pid, ELSEWHERE)));

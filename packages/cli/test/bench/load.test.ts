@@ -7,7 +7,7 @@ import { Latencies, Load } from "../../src/bench/load.ts";
 
 const { signal } = new AbortController();
 
-test("Load: never more requests at a time than clients, and each of them once", async () => {
+test("Load: sends each request once, with at most one request in flight per client", async () => {
   const seen: number[] = [];
   let underWay = 0;
   let most = 0;
@@ -26,7 +26,7 @@ test("Load: never more requests at a time than clients, and each of them once", 
   assert.deepEqual([most, latencies.count, failed], [3, 20, 0]);
 });
 
-test("Load: with a rate, a request that waits for its turn is late from the moment it was due", async (t) => {
+test("Load: at a fixed rate, latency is measured from a request's scheduled time and includes queueing", async (t) => {
   let nowMs = 0;
   t.mock.method(performance, "now", () => nowMs);
   const load = new Load({ clients: 1, total: 5, ratePerSecond: 1_000_000, signal });
@@ -35,7 +35,7 @@ test("Load: with a rate, a request that waits for its turn is late from the mome
   assert.ok(latencies.at(1) >= 5 * 2 - 0.1);
 });
 
-test("Load: counts what fails, and keeps the first reason", async () => {
+test("Load: counts failed requests and keeps the first error", async () => {
   const load = new Load({ clients: 1, total: 3, ratePerSecond: null, signal });
   const result = await load.run((number) =>
     number === 0
@@ -46,7 +46,7 @@ test("Load: counts what fails, and keeps the first reason", async () => {
   assert.equal(result.firstFailure?.message, "no. 1");
 });
 
-test("Latencies: exact to a thousandth, whatever their number", () => {
+test("Latencies: percentiles are accurate to within 0.2%", () => {
   const latencies = new Latencies();
   for (let ms = 1; ms <= 1_000; ms++) latencies.add(ms);
   for (const share of [0.5, 0.9, 0.99]) {

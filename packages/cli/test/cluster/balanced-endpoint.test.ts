@@ -31,7 +31,7 @@ function roundRobin(...turns: ("n1" | "n2" | "closed" | "silent" | "refused")[])
   };
 }
 
-test("a dead or paused node behind a balancer is skipped, within limits", async (t) => {
+test("a status request through a load balancer retries past dead or paused nodes a limited number of times", async (t) => {
   t.mock.method(performance, "now", () => 0);
   const found = await statusOfWanted(roundRobin("closed", "silent", "n1"), address, knowsLeader);
   assert.equal(found.nodeId, "n1");
@@ -47,7 +47,7 @@ test("a dead or paused node behind a balancer is skipped, within limits", async 
   );
 });
 
-test("behind a balancer, a refused direct connection does not show that a node is down", () => {
+test("behind a load balancer, a node that refuses direct connections is reported as unreachable, not down", () => {
   const status = statusOf("n2", IDS, {
     faults: [{ peer: "n1", direction: "to", dropRate: 1, delayMs: 0 }],
   });

@@ -53,7 +53,7 @@ function mute(id: string, localState: "down" | "paused" | null): NodeObservation
 
 const LEADER = answered("n1", { role: "leader" });
 
-test("report: three level nodes under one leader are healthy, and one loss is safe", () => {
+test("report: three up-to-date nodes with a leader are healthy and tolerate one failure", () => {
   const report = reportCluster([LEADER, answered("n2"), answered("n3")]);
   assert.equal(report.health, "healthy");
   assert.equal(report.leader?.id, "n1");
@@ -65,7 +65,7 @@ test("report: three level nodes under one leader are healthy, and one loss is sa
   });
 });
 
-test("report: the leader is shown with its own term, and JSON has the highest", () => {
+test("report: the text shows the leader's term, while the JSON has the highest term of any node", () => {
   const candidate = answered("n3", { role: "candidate", currentTerm: 9, leaderId: null });
   const report = reportCluster([LEADER, answered("n2"), candidate]);
   assert.match(describeHealth(report).text, /leader n1, term 2\./);
@@ -73,14 +73,14 @@ test("report: the leader is shown with its own term, and JSON has the highest", 
   assert.equal(reportCluster([mute("n1", "down"), answered("n2"), candidate]).term, 9);
 });
 
-test("report: a member that is behind is healthy, but not settled", () => {
+test("report: a cluster with a member one entry behind is healthy, but not yet settled", () => {
   const report = reportCluster([LEADER, answered("n2", { commitIndex: 3 }), answered("n3")]);
   assert.equal(report.nodes[1]?.behind, 1);
   assert.equal(report.health, "healthy");
   assert.equal(isSettled(report), false);
 });
 
-test("report: a node that still applies the log that it was started with is not settled", () => {
+test("report: the cluster is not settled while a node is still replaying its log", () => {
   const log = { commitIndex: 9_000, lastLogIndex: 9_000 };
   const settledWith = (lastApplied: number): boolean =>
     isSettled(
@@ -94,7 +94,7 @@ test("report: a node that still applies the log that it was started with is not 
   assert.equal(settledWith(8_990), true, "a busy node always has a little left");
 });
 
-test("report: a leader that has committed nothing in its term is not settled (Raft §5.4.2)", () => {
+test("report: the cluster is not settled until the leader commits an entry of its term (Raft §5.4.2)", () => {
   const early = { commitIndex: 3, lastLogIndex: 4 };
   const report = reportCluster([
     answered("n1", { role: "leader", ...early }),
@@ -105,7 +105,7 @@ test("report: a leader that has committed nothing in its term is not settled (Ra
   assert.equal(isSettled(report), false);
 });
 
-test("report: of two that call themselves leader the newer term leads, the other cannot commit", () => {
+test("report: if two nodes claim leadership, the node with the lower term is marked as a stale leader", () => {
   const stale = answered("n1", { role: "leader", currentTerm: 2 });
   const leading = answered("n2", { role: "leader", currentTerm: 3, leaderId: "n2" });
   const report = reportCluster([
@@ -119,7 +119,7 @@ test("report: of two that call themselves leader the newer term leads, the other
   assert.equal(report.term, 3);
 });
 
-test("report: without a majority nothing can be committed, whatever a leader says", () => {
+test("report: health is noQuorum while a majority is down, even if a node still claims leadership", () => {
   const report = reportCluster([LEADER, mute("n2", "down"), mute("n3", "paused")]);
   assert.equal(report.health, "noQuorum");
   assert.equal(report.lossesSafe, -1);
@@ -128,7 +128,7 @@ test("report: without a majority nothing can be committed, whatever a leader say
   assert.match(describeHealth(report).text, /1\/3 up, 2 are needed/u);
 });
 
-test("report: a quorum without a leader is an election", () => {
+test("report: health is noLeader if a quorum is up but no node leads", () => {
   const lost = { leaderId: null, role: "preCandidate" } as const;
   const report = reportCluster([mute("n1", "down"), answered("n2", lost), answered("n3", lost)]);
   assert.equal(report.health, "noLeader");
@@ -136,13 +136,13 @@ test("report: a quorum without a leader is an election", () => {
   assert.equal(report.nodes[1]?.health, "no leader");
 });
 
-test("report: nodes of another machine are down when refused, without a command that starts them", () => {
+test("report: a remote node that refuses connections is down, and no start command is suggested", () => {
   const report = reportCluster([LEADER, answered("n2"), mute("n3", null)]);
   assert.equal(report.nodes[2]?.health, "down");
   assert.deepEqual(repairCommands(report.nodes), []);
 });
 
-test("report: when nobody answers, nothing is known", () => {
+test("report: health is unreachable, with no leader or term, if no node replies", () => {
   const report = reportCluster([mute("n1", "down"), mute("n2", "down")]);
   assert.equal(report.health, "unreachable");
   assert.deepEqual([report.leader, report.term, report.clusterId], [null, null, null]);
@@ -155,7 +155,7 @@ function withFourth(role: MemberRole, leader: Partial<NodeStatus> = {}): NodeObs
   return answered("n1", { role: "leader", members, ...leader });
 }
 
-test("report: a staging member has no vote yet, tells how far it is, and nothing has settled", () => {
+test("report: a staging member does not count as a voter, and its catch-up progress is shown", () => {
   const peer = {
     id: "n4",
     connected: true,
@@ -186,7 +186,7 @@ test("report: a staging member has no vote yet, tells how far it is, and nothing
   assert.equal(installing.nodes[3]?.note, "receiving a snapshot: 1.5 MB of 12.0 MB");
 });
 
-test("report: a new voter is not admitted before the change that gives it its vote is over", () => {
+test("report: a new voter counts as admitted only once the final configuration is committed", () => {
   const others = ["n2", "n3", "n4"].map((id) => answered(id));
   const fourth = { id: "n4", address: "n4:1", voter: true, role: "voter" } as const;
   const outcomeOf = (facts: Partial<NodeStatus>): unknown[] => {
@@ -199,7 +199,7 @@ test("report: a new voter is not admitted before the change that gives it its vo
   assert.deepEqual(outcomeOf({ configurationIndex: 4 }), ["voter", true, true]);
 });
 
-test("report: a learner and a retired node are told with the command that goes on from there", () => {
+test("report: suggests member promote for a learner, and remove-node for a removed node", () => {
   const others = ["n2", "n3"].map((id) => answered(id));
   const learner = reportCluster([withFourth("learner"), ...others, answered("n4")]);
   assert.equal(learner.nodes[3]?.note, "no vote: quorate member promote n4");
@@ -213,7 +213,7 @@ test("report: a learner and a retired node are told with the command that goes o
   assert.equal(isRemoved(learner, "n4"), false);
 });
 
-test("report: a leader that is to go is not out before another one leads", () => {
+test("report: a leader counts as removed only once the change is committed and another node leads", () => {
   const members = MEMBERS.filter(({ id }) => id !== "n1");
   const led = answered("n1", { role: "leader", members, configurationIndex: 4 });
   assert.equal(isRemoved(reportCluster([led, answered("n2"), answered("n3")]), "n1"), false);
@@ -242,7 +242,7 @@ test("report: a leader that is to go is not out before another one leads", () =>
   assert.equal(isRemoved(reportCluster([uncommitted, follower]), "n1"), false);
 });
 
-test("report: a node that others refuse is told with what they say, remedy included", () => {
+test("report: a node refused by its peers is shown with their reason and the remedy", () => {
   const refusal = "n3 has lost its data: replace it: quorate member replace n3";
   const peer = {
     id: "n1",
@@ -265,7 +265,7 @@ test("report: a node that others refuse is told with what they say, remedy inclu
   assert.equal(report.health, "degraded");
 });
 
-test("report: a node without its data, and a full disk, are told with what repairs them", () => {
+test("report: flags a full disk and lost data, and suggests member replace for the lost data", () => {
   const lost = { ...mute("n3", "down"), dataLost: true };
   const report = reportCluster([LEADER, answered("n2", { storageState: "full" }), lost]);
   assert.equal(report.nodes[2]?.health, "lost data");
@@ -275,7 +275,7 @@ test("report: a node without its data, and a full disk, are told with what repai
   assert.equal(report.health, "noQuorum");
 });
 
-test("report: a compaction is advised only if it can be committed and there is history", () => {
+test("report: on a full disk, compaction is advised only if it can commit and old revisions exist", () => {
   const short = { storageState: "full", storageShortage: NO_SNAPSHOT_ROOM } as const;
   const assess = (
     own: Partial<NodeStatus>,
@@ -294,7 +294,7 @@ test("report: a compaction is advised only if it can be committed and there is h
   assert.match(assess({}, 100, ["n2"]), /^noQuorum/u);
 });
 
-test("report: what a disk waits for is named, whether or not writes go on", () => {
+test("report: names the exhausted resource, both when writes fail and when only a snapshot is postponed", () => {
   const storageShortage = "the user's disk quota is exhausted";
   const [, full, short] = reportCluster([
     LEADER,
@@ -314,7 +314,7 @@ function cutOff(id: string, others: readonly string[], facts: Partial<NodeStatus
   return answered(id, { faults: cutFrom(...others), ...facts });
 }
 
-test("report: a partition is told with its sides; the side with a majority goes on", () => {
+test("report: a partition is shown with its sides, and the minority is marked as unable to commit", () => {
   const report = reportCluster([
     cutOff("n1", ["n2", "n3"], { role: "leader" }),
     cutOff("n2", ["n1"], { role: "leader", leaderId: "n2", currentTerm: 3 }),
@@ -334,7 +334,7 @@ test("report: a partition is told with its sides; the side with a majority goes 
   assert.equal(isSettled(report), false);
 });
 
-test("report: a leader that is cut off leads nobody, before anybody else does", () => {
+test("report: an isolated leader is not reported as the leader, even before a new election", () => {
   const report = reportCluster([
     cutOff("n1", ["n2", "n3"], { role: "leader" }),
     answered("n2"),
@@ -347,7 +347,7 @@ test("report: a leader that is cut off leads nobody, before anybody else does", 
   ]);
 });
 
-test("report: if both sides report a refusal, the leader's follower is not the refused one", () => {
+test("report: when peers refuse each other, only the node without a leader is marked as refused", () => {
   const refusal = "n3 has lost its data; replace it: quorate member replace n3";
   const peersOf = (...ids: readonly string[]) =>
     statusOf("n0", ids).peers.map((peer) => ({ ...peer, refusal }));
@@ -361,7 +361,7 @@ test("report: if both sides report a refusal, the leader's follower is not the r
   assert.deepEqual(report.reasons, [`n3 is refused by its peers: ${refusal}`]);
 });
 
-test("report: what answers for another cluster is no node of this one", () => {
+test("report: a member is unreachable if a node of another cluster answers at its address", () => {
   const report = reportCluster([LEADER, answered("n2"), answered("n3", { clusterId: "other" })]);
   assert.deepEqual([report.up, report.size, report.health], [2, 3, "degraded"]);
   assert.deepEqual(report.reasons, [
@@ -370,7 +370,7 @@ test("report: what answers for another cluster is no node of this one", () => {
   ]);
 });
 
-test("report: where a dead node leaves neither side a majority, nothing can be committed", () => {
+test("report: health is noQuorum if a dead node and a partition leave no side with a majority", () => {
   const report = reportCluster([
     cutOff("n1", ["n3"], { leaderId: null }),
     mute("n2", "down"),
@@ -381,7 +381,7 @@ test("report: where a dead node leaves neither side a majority, nothing can be c
   assert.deepEqual(repairCommands(report.nodes), ["quorate start n2", "quorate heal"]);
 });
 
-test("report: one end of a line is enough to know that it is cut", () => {
+test("report: a link counts as cut even if only one of its ends reports the cut", () => {
   const report = reportCluster([
     answered("n1", { role: "leader" }),
     cutOff("n2", ["n1"]),
@@ -392,7 +392,7 @@ test("report: one end of a line is enough to know that it is cut", () => {
   assert.equal(report.health, "degraded");
 });
 
-test("report: a node with what was committed at first has caught up, despite later writes", () => {
+test("report: a node has caught up once it applies the initial commit index, despite later writes", () => {
   const catchUp = new CatchUp();
   const isDone = (committed: number, lastApplied: number): boolean => {
     const log = { commitIndex: committed, lastLogIndex: committed, lastApplied: committed };
@@ -411,7 +411,7 @@ function starting(id: string, percent: number, moves: number): NodeObservation {
   return { ...mute(id, null), localState: "running", starting: start };
 }
 
-test("report: a node that takes in its data is starting, not down, and nobody is to start it", () => {
+test("report: a node that is loading its data is shown as starting, with no start command suggested", () => {
   const report = reportCluster([LEADER, answered("n2"), starting("n3", 43, 9)]);
   const [, , node] = report.nodes;
   assert.deepEqual([node?.health, node?.note], ["starting", "43 %: loading its snapshot"]);
@@ -421,7 +421,7 @@ test("report: a node that takes in its data is starting, not down, and nobody is
   assert.equal(describeHealth(all).text, "no node answers yet: the nodes are starting.");
 });
 
-test("report: what moves is of nodes that are not level, and a new term is none", () => {
+test("progressFingerprint: changes with startup and catch-up progress, not with new writes or terms", () => {
   const moves = (...nodes: readonly NodeObservation[]): string =>
     progressFingerprint(reportCluster(nodes));
   assert.notEqual(moves(LEADER, starting("n3", 43, 9)), moves(LEADER, starting("n3", 43, 10)));
@@ -441,7 +441,7 @@ function peerOf(id: string, facts: Partial<PeerStatus> = {}): PeerStatus {
   return { id, ...replication, ...contact, ...catchUp, ...facts };
 }
 
-test("report: a voter that answers but does not keep up makes no loss safe", () => {
+test("report: a reachable but lagging voter does not count towards failure tolerance", () => {
   const peers = [peerOf("n2"), peerOf("n3", { lagging: true, matchIndex: 2 })];
   const leader = answered("n1", { role: "leader", peers });
   const report = reportCluster([leader, answered("n2"), answered("n3")]);
@@ -464,7 +464,7 @@ test("report: a node whose files were deleted does not count towards the quorum"
   assert.equal(healthWith("raft.db was deleted"), "noQuorum");
 });
 
-test("report: the leader cannot be spared while its followers do not reach each other", () => {
+test("report: the cluster tolerates no failure while its two followers cannot reach each other", () => {
   const reportAfter = (uptimeMs: number) =>
     reportCluster([
       LEADER,
@@ -479,7 +479,7 @@ test("report: the leader cannot be spared while its followers do not reach each 
   assert.equal(reportAfter(100).lossesSafe, 1);
 });
 
-test("a snapshot that failed its check makes the cluster degraded, and names the runbook", () => {
+test("report: a snapshot that fails verification degrades the cluster, with a pointer to the runbook", () => {
   const snapshotFailure = "its snapshot at index 9 failed its check (changes are missing)";
   const report = reportCluster([LEADER, answered("n2"), answered("n3", { snapshotFailure })]);
   assert.equal(report.health, "degraded");

@@ -23,13 +23,13 @@ function remedyOf(report: ClusterReport, wanted: string): string {
   return causes.find(({ code }) => code === wanted)?.remedy ?? "";
 }
 
-test("late volumes: a provisional voter is healthy, with a note on how to confirm it", () => {
+test("report: a provisional voter is healthy, with a note that suggests member promote", () => {
   const report = reportCluster(IDS.map((id) => answered(id)));
   assert.equal(report.health, "healthy");
   assert.match(report.nodes[2]?.note ?? "", /^provisional.*member promote n3\.0a1b2c$/u);
 });
 
-test("late volumes: status and why say that a node waits for an operator", () => {
+test("quorate status and quorate why report a node that needs an operator's confirmation to join", () => {
   const text = "is waiting to join: … If it is lost: quorate member replace n1 n1.ffffff host:1";
   const waiting = {
     reason: "admission",
@@ -46,7 +46,7 @@ test("late volumes: status and why say that a node waits for an operator", () =>
   assert.match(remedyOf(report, "needsConfirmation"), /quorate member replace n1 n1\.ffffff/u);
 });
 
-test("late volumes: a volume that returns too late is emptied only while there is a leader", () => {
+test("when a replaced node's old volume returns, emptying it is advised only if there is a leader", () => {
   const leaderless = { role: "follower", leaderId: null } as const;
   const returned = answered(SUCCESSOR, { ...leaderless, nodeId: "n3", retired: true });
   const led = reportCluster([answered("n1"), answered("n2"), returned]);

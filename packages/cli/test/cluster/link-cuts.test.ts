@@ -16,7 +16,7 @@ import {
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 
-test("cuts: both ends of a line are told, each its own direction", () => {
+test("link cuts: each end of a cut link gets a drop rule for each cut direction", () => {
   const cuts = cutsBetween([["n1"], ["n2", "n3"]]);
   assert.equal(cuts.length, 4);
   const at = (id: string): string[] =>
@@ -29,7 +29,7 @@ test("cuts: both ends of a line are told, each its own direction", () => {
   ]);
 });
 
-test("cuts: sides are told where all lines between them are cut, and lines otherwise", () => {
+test("link cuts: a full partition is described by its sides, and a partial partition by its links", () => {
   const halves = cutsBetween([
     ["n4", "n1"],
     ["n2", "n3", "n5"],
@@ -45,12 +45,12 @@ test("cuts: sides are told where all lines between them are cut, and lines other
   assert.equal(describeCuts(["n1", "n2", "n3"], bridge), "n1-n2");
 });
 
-test("cuts: a line that is cut one way makes no side: the other way it still carries", () => {
+test("link cuts: one-way cuts are described as directed links, not as a partition", () => {
   const cuts = cutsOneWay(["n1"], ["n2", "n3"]);
   assert.equal(describeCuts(["n1", "n2", "n3"], cuts), "n1→n2, n1→n3");
 });
 
-test("cuts: a line is cut where one of its ends has obeyed; the failure tells what is known", () => {
+test("link cuts: a link is cut once either end applies the rule, and a failure reports its outcome", () => {
   const outcome = (id: string, error: RequestError | null): CutOutcome => ({
     id,
     address: `${id}:1`,

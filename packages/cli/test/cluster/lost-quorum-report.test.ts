@@ -37,7 +37,7 @@ function adviceOf(report: ClusterReport): string {
 const SURVIVOR = answered("n1", IDS, LEADERLESS);
 const WIPED = { localState: "down", dataLost: true } as const;
 
-test("lost quorum: with a majority missing, restarting comes first, and recover last", () => {
+test("lost quorum: the advice is to restart the missing nodes first, and to recover as a last resort", () => {
   const report = reportCluster([SURVIVOR, down("n2"), down("n3")]);
   const { causes } = whyNoLeader({ report, events: new Map() });
   assert.deepEqual(
@@ -51,7 +51,7 @@ test("lost quorum: with a majority missing, restarting comes first, and recover 
   );
 });
 
-test("lost quorum: recover is not advised while a quorum can be started, or nothing answers", () => {
+test("lost quorum: recover is not advised if a quorum is up or can be started, or if no node replies", () => {
   for (const nodes of [
     [SURVIVOR, down("n2", { localState: "down" }), down("n3", WIPED)],
     [SURVIVOR, answered("n2", IDS, LEADERLESS), down("n3")],
@@ -61,7 +61,7 @@ test("lost quorum: recover is not advised while a quorum can be started, or noth
   }
 });
 
-test("lost quorum: no member is to be replaced, whether it is down or refused", () => {
+test("lost quorum: recover is advised instead of member replace, for both down and refused members", () => {
   const wiped = reportCluster([SURVIVOR, down("n2", WIPED), down("n3", WIPED)]);
   assert.deepEqual(repairCommands(wiped.nodes), ["quorate recover"]);
   const refusal = "n2 has lost its data; replace it with a new node: quorate member replace n2";
@@ -77,20 +77,20 @@ test("lost quorum: no member is to be replaced, whether it is down or refused", 
   }
 });
 
-test("lost quorum: a local node whose start failed is to be verified", () => {
+test("lost quorum: data verify is advised for a local node that failed to start", () => {
   const failed = down("n2", { localState: "down", failedOn: "/data/n2" });
   const advice = adviceOf(reportCluster([SURVIVOR, failed, down("n3")]));
   assert.match(advice, /its last start failed; check its data: quorate data verify \/data\/n2/u);
 });
 
-test("lost quorum: after the recovery, lost local nodes are neither started nor replaced", () => {
+test("lost quorum: after a recovery, remove-node is advised for lost local nodes, not start or replace", () => {
   const recovered = answered("n1", ["n1"], { role: "leader", leaderId: "n1", replaces: ["old"] });
   const report = reportCluster([recovered, down("n2", { localState: "down" }), down("n3", WIPED)]);
   assert.deepEqual(repairCommands(report.nodes), []);
   assert.equal(report.nodes[2]?.note, "not a member: quorate remove-node n3");
 });
 
-test("mixed lineages: the successor is the cluster, although the old one is larger and has a leader", () => {
+test("mixed clusters: status reports the restored cluster, even if the old cluster is larger and has a leader", () => {
   const old = { origin: "old", currentTerm: 90, leaderId: "n2" };
   const lineage = { origin: "new", replaces: ["old"] };
   const report = reportCluster([
@@ -108,7 +108,7 @@ test("mixed lineages: the successor is the cluster, although the old one is larg
   );
 });
 
-test("mixed lineages: if neither replaces the other, both are named and no member is to be replaced", () => {
+test("mixed clusters: status names both unrelated clusters, and advises correcting the endpoints", () => {
   const report = reportCluster(
     IDS.map((id) => {
       const origin = id === "n1" ? "a" : "b";
@@ -132,7 +132,7 @@ test("lost quorum: only the nodes that report their own exclusion are called ref
   assert.match(adviceOf(report), /quorate recover/u);
 });
 
-test("mixed lineages: a node whose member list leads to another cluster is not taken for its member", () => {
+test("mixed clusters: a stray node that lists another cluster's nodes as peers is reported separately", () => {
   const status = statusOf("n1", IDS);
   const members = status.members.map((one) =>
     one.id === "n1" ? { ...one, address: "stray:1" } : one,
@@ -149,7 +149,7 @@ test("mixed lineages: a node whose member list leads to another cluster is not t
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("mixed lineages: a rebuilt majority differs from the old member, but one wiped node does not", () => {
+test("mixed clusters: a rebuilt majority counts as a different cluster, but a single wiped node does not", () => {
   const refusal = { refusal: "other; quorate member replace n1", refusalCode: "otherHistory" };
   const peers = statusOf("n3", IDS).peers.map((peer) => ({ ...peer, ...refusal }));
   const old = answered("n3", IDS, { ...LEADERLESS, origin: "old", peers });
@@ -161,7 +161,7 @@ test("mixed lineages: a rebuilt majority differs from the old member, but one wi
   assert.equal(reportCluster([wiped, old]).mixedClusters, undefined);
 });
 
-test("mixed lineages: the original of a restored copy causes a warning while it has a leader", () => {
+test("mixed clusters: a warning is given if the original cluster still has a leader after a restore", () => {
   const copy = { address: "copy:1", status: statusOf("n1", IDS, { origin: "b", replaces: ["a"] }) };
   const beside = (leaderId: string | null): string | null =>
     describeWorkingPredecessor([

@@ -42,7 +42,7 @@ test("a leader whose snapshot covers its whole log does not block a restart", ()
   assert.equal(obstaclesOf({ n2: { logTail: [] } }), "");
 });
 
-test("each fault blocks a restart, also beside a warning", () => {
+test("each kind of node fault blocks a restart, even when a store size warning is also present", () => {
   const faults: readonly (readonly [Changes, RegExp])[] = [
     [{ n3: { storageState: "full" } }, /^n3 cannot write/u],
     [{ n3: { storageState: "stalled" } }, /^n3's disk is stalled$/u],
@@ -61,7 +61,7 @@ test("each fault blocks a restart, also beside a warning", () => {
   }
 });
 
-test("a node that has just started must be connected to the other follower, in both directions", () => {
+test("the next restart is blocked until a restarted node and the other follower are connected both ways", () => {
   const down = { connected: false };
   const outbound = { n3: { uptimeMs: 100, peers: peersOf("n3", "n1", down) } };
   const inbound = { n3: { uptimeMs: 100 }, n1: { peers: peersOf("n1", "n3", down) } };
@@ -70,7 +70,7 @@ test("a node that has just started must be connected to the other follower, in b
   assert.equal(obstaclesOf(inbound), "n1 has no connection to n3 yet");
 });
 
-test("under load, members must reach what was committed when the last fault ended", () => {
+test("under load, a restart waits only until members reach the commit index seen after the last fault", () => {
   const at = (commitIndex: number, n3: Partial<NodeStatus>): ClusterReport => {
     const log = { commitIndex, lastApplied: commitIndex, lastLogIndex: commitIndex };
     const peers = statusOf("n2", IDS).peers.map((peer) => ({ ...peer, matchIndex: commitIndex }));

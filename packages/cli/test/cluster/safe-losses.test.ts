@@ -11,7 +11,7 @@ import { addressOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const SIX = ["n1", "n2", "n3", "n4", "n5", "n6"];
 
-test("safeLosses: is one less than the fewest losses that leave nobody who can lead", () => {
+test("safeLosses: is one less than the smallest number of failures that prevents electing a leader", () => {
   const id = fc.constantFrom(...SIX);
   const group = fc.subarray(SIX, { minLength: 1 });
   const groups = fc.array(group, { minLength: 1, maxLength: 2 });
@@ -42,7 +42,7 @@ function reportOf(changes: Record<string, Partial<NodeStatus>>) {
   return cluster.state.report;
 }
 
-test("while the members change, the old voters count too (Raft §6)", () => {
+test("during joint consensus, failure tolerance also requires a majority of the old voters (Raft §6)", () => {
   const member = (id: string, more: Partial<MemberStatus> = {}): MemberStatus => ({
     id,
     address: addressOf(id),
@@ -70,7 +70,7 @@ test("while the members change, the old voters count too (Raft §6)", () => {
   );
 });
 
-test("a full disk, or the only link between two others, leaves no loss that is safe", () => {
+test("three nodes tolerate no failure if one disk is full or the link between the followers is cut", () => {
   assert.equal(
     describeMargin(reportOf({ n1: { storageState: "full" }, n2: {}, n3: {} })),
     "3/3 up, 1 out of space; tolerates no failure",

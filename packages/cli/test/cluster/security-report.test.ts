@@ -45,7 +45,7 @@ function summaryOf(...changes: readonly Partial<SecurityStatus>[]): string {
   return [describeSecurity(security), ...warnings].join("; ");
 }
 
-test("security: each way of being open to the network has a warning with its next step", () => {
+test("security: status warns of exposed plaintext, optional TLS or disabled auth, and suggests a fix", () => {
   assert.equal(summaryOf({}), "TLS required, authentication on");
   assert.equal(
     summaryOf({ ...PLAIN, listensBeyondLoopback: false }),
@@ -63,12 +63,12 @@ test("security: each way of being open to the network has a warning with its nex
   );
 });
 
-test("security: a node's certificate that expires within a week is named", () => {
+test("security: status warns of a node certificate that expires within a week", () => {
   const summary = summaryOf({}, { certificateExpiresAtMs: 6 * DAY_MS });
   assert.match(summary, /; the certificate of n2 expires on 1970-01-07 00:00 UTC > [^;]*$/u);
 });
 
-test("security: the command's own certificate and CA are named before they expire", async () => {
+test("security: the CLI warns before its own certificate or the cluster's CA expires", async () => {
   const clusterKey = await createClusterKey("prod");
   const { ca, cert, key, record } = await issueUserCertificate(clusterKey, { name: "shop" });
   const fields = { clusterId: "prod", endpoints: [], ca, certificate: cert, key };

@@ -22,12 +22,12 @@ function linesOf(...changes: readonly Partial<NodeStatus>[]): string {
   return upgradeLines({ ...report, nodes }, (_tone, text) => text, hints).join("\n");
 }
 
-test("upgrade lines: none for one version, also if a member has not applied the finish yet", () => {
+test("upgrade status: prints nothing if all run one version, even if a member has yet to apply finish-upgrade", () => {
   assert.equal(linesOf(OLD, OLD, OLD), "");
   assert.equal(linesOf(FINISHED, FINISHED, HELD), "");
 });
 
-test("upgrade lines: mixed versions, and whether the last member will make the upgrade final", () => {
+test("upgrade status: lists mixed versions, and says whether the upgrade is held", () => {
   assert.match(
     linesOf(NEW, OLD, OLD),
     /\(reads up to format 8\) on n1; .* on n2, n3\.\n.* is not held/u,
@@ -37,7 +37,7 @@ test("upgrade lines: mixed versions, and whether the last member will make the u
   assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.2\.1 [^\n]*$/u);
 });
 
-test("upgrade lines: no way back is promised to a node that has begun a finish, or is silent", () => {
+test("upgrade status: promises no downgrade for a node that has begun finish-upgrade or does not reply", () => {
   const begun = { ...HELD, format: 8 };
   assert.match(linesOf(HELD, begun, HELD), /^[^\n]*begun, so n2 cannot go back.*finish-upgrade$/u);
   assert.equal(linesOf(FINISHED, begun, HELD), "");
@@ -47,6 +47,6 @@ test("upgrade lines: no way back is promised to a node that has begun a finish, 
   );
 });
 
-test("upgrade lines: an unfinished upgrade names the next command", () => {
+test("upgrade status: suggests finish-upgrade while the upgrade is unfinished", () => {
   assert.match(linesOf(HELD, HELD, NEW), /^! Unfinished upgrade.*Next: quorate finish-upgrade$/u);
 });

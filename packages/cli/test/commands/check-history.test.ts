@@ -27,7 +27,7 @@ const PUT = line("c1", [0, 5], { kind: "put", key: "k", value: "1" }, {});
 const GOOD = PUT + line("c2", [6, 9], { kind: "get", key: "k" }, { value: "1" });
 const STALE = PUT + line("c2", [6, 9], { kind: "get", key: "k" }, { value: null });
 
-test("check-history: a linearizable history ends with 0, from a file or standard input", async (context) => {
+test("check-history: exits 0 for a linearizable history from a file or standard input", async (context) => {
   const path = join(temporaryFolder(context), "run.ndjson");
   writeFileSync(path, `{"history":1,"note":"a test"}\n${GOOD}`);
   for (const ended of [
@@ -39,7 +39,7 @@ test("check-history: a linearizable history ends with 0, from a file or standard
   }
 });
 
-test("check-history: a violation ends with 8 and shows the operations", async (context) => {
+test("check-history: exits 8 for a violation and shows the operations", async (context) => {
   const { code, stdout } = await checkHistory(context, ["-"], STALE);
   assert.equal(code, 8);
   assert.match(stdout, /^not linearizable: key k/u);
@@ -47,7 +47,7 @@ test("check-history: a violation ends with 8 and shows the operations", async (c
   assert.match(stdout, /✗ .*get k → nothing .*├/u);
 });
 
-test("check-history: as JSON, with the operations as they were recorded", async (context) => {
+test("check-history: -o json reports a violation with the operations as they were recorded", async (context) => {
   const { code, stdout } = await checkHistory(context, ["-", "-o", "json"], STALE);
   const document = JSON.parse(stdout) as Record<string, unknown>;
   assert.equal(code, 8);
@@ -62,7 +62,7 @@ test("check-history: as JSON, with the operations as they were recorded", async 
   );
 });
 
-test("check-history: what is decided neither way ends with 1", async (context) => {
+test("check-history: exits 1 if the history is inconclusive", async (context) => {
   const op = { kind: "put", key: "k", value: "1" };
   const unknown = `${JSON.stringify({ client: "c1", call: 0, op, outcome: "info" })}\n`;
   const { code, stdout } = await checkHistory(context, ["-"], unknown);
@@ -70,27 +70,27 @@ test("check-history: what is decided neither way ends with 1", async (context) =
   assert.match(stdout, /^void: /u);
 });
 
-test("check-history: without the positions a history is judged by its answers alone", async (context) => {
+test("check-history: --ignore-positions checks the results and ignores wrong log positions", async (context) => {
   const positioned = GOOD.trim().split("\n");
   const lying = positioned.map((text, at) => `${text.slice(0, -1)},"index":${9 - at}}`).join("\n");
   assert.equal((await checkHistory(context, ["-"], lying)).code, 8);
   assert.equal((await checkHistory(context, ["-", "--ignore-positions"], lying)).code, 0);
 });
 
-test("check-history: a line that is no operation is told by its number, exit 1", async (context) => {
+test("check-history: exits 1 for an invalid line and reports the line number", async (context) => {
   const { code, stderr } = await checkHistory(context, ["-"], `${GOOD}{"client":3}\n`);
   assert.equal(code, 1);
   assert.match(stderr, /stdin is not a valid history/u);
   assert.match(stderr, /line 3: client: must be a string/u);
 });
 
-test("check-history: a file that is not there ends with 3", async (context) => {
+test("check-history: exits 3 if the file does not exist", async (context) => {
   const { code, stderr } = await checkHistory(context, ["/nonexistent/run.ndjson"]);
   assert.equal(code, 3);
   assert.match(stderr, /there is no file/u);
 });
 
-test("check-history: a file is read as it was saved, or refused for its encoding", async (context) => {
+test("check-history: accepts files with a BOM, CRLF or UTF-16, and rejects Latin-1", async (context) => {
   const path = join(temporaryFolder(context), "run.ndjson");
   const key = "k\u2028\u0085ü";
   const history = GOOD.replaceAll('"k"', JSON.stringify(key));
@@ -110,14 +110,14 @@ test("check-history: a file is read as it was saved, or refused for its encoding
   assert.match(stderr, /line 1 is not UTF-8 text/u);
 });
 
-test("check-history: names in a history cannot move the cursor", async (context) => {
+test("check-history: control characters in client names and keys do not reach the terminal", async (context) => {
   const wild = STALE.replaceAll('"c2"', '"c\\u001b[2J"').replaceAll('"k"', '"k\\u009b"');
   const { code, stdout } = await checkHistory(context, ["-"], wild);
   assert.equal(code, 8);
   assert.doesNotMatch(stdout, /[^\n\P{Cc}]/u);
 });
 
-test("check-history: a file whose name is no UTF-8 is found", async (context) => {
+test("check-history: opens a file whose name is not valid UTF-8", async (context) => {
   const folder = temporaryFolder(context);
   const name = Buffer.from([...Buffer.from(`${folder}/`), 0xfc]);
   writeFileSync(name, GOOD);

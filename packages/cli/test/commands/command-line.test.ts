@@ -10,7 +10,7 @@ import { runIsolated } from "../system/run-here.ts";
 /** A loopback port on which nothing ever listens: the one of tcpmux. */
 const NOBODY = "127.0.0.1:1";
 
-test("usage: no command prints an overview of one screen, and help --all the rest", async (context) => {
+test("usage: quorate without arguments prints a one-screen overview, and help --all prints the full list", async (context) => {
   const { code, stdout, stderr } = await runIsolated(context, []);
   assert.deepEqual([code, stderr], [0, ""]);
   assert.ok(stdout.split("\n").length < 24, stdout);
@@ -36,7 +36,7 @@ test("usage: all help fits 80 columns", async (context) => {
   assert.ok(asked.some((args) => args.includes("promote")));
 });
 
-test("verify: an unknown fault and a bad figure are usage, told before anything is done, exit 2", async (context) => {
+test("verify: an unknown fault or an invalid number is a usage error with exit code 2", async (context) => {
   const wrong = await runIsolated(context, ["verify", "--faults", "kill,flood"]);
   assert.equal(wrong.code, 2);
   assert.match(
@@ -126,7 +126,7 @@ for (const [args, what, remedy] of WRONG) {
   });
 }
 
-test("environment: an empty variable is not set, and a wrong one is named with its value", async (context) => {
+test("environment: an empty variable counts as unset, and an invalid variable is reported with its value", async (context) => {
   const blank = { QUORATE_CLUSTER: "", QUORATE_TIMEOUT: "", QUORATE_OUTPUT: " ", HOME: "/" };
   const { code, stdout } = await runIsolated(context, ["ps"], { ...blank, QUORATE_ENDPOINTS: "" });
   assert.deepEqual([code, stdout], [0, ""]);
@@ -150,14 +150,14 @@ test("environment: an empty variable is not set, and a wrong one is named with i
   assert.match((JSON.parse(told.stderr) as { what: string }).what, /^QUORATE_TIMEOUT/u);
 });
 
-test("endpoints: a list is read as it comes out of a file", async (context) => {
+test("QUORATE_ENDPOINTS tolerates a BOM, CRLF line ends and a trailing comma", async (context) => {
   const list = `\ufeff${NOBODY},\r\n ${NOBODY},\r\n`;
   const { code, stderr } = await runIsolated(context, ["status"], { QUORATE_ENDPOINTS: list });
   assert.equal(code, 4);
   assert.doesNotMatch(stderr, /is not host:port/u);
 });
 
-test("keys: are told as a shell reads them back, and never as commands to the terminal", async (context) => {
+test("arguments: badly encoded keys are rejected, and errors escape terminal control characters", async (context) => {
   const args = ["get", "--endpoints", NOBODY, "--timeout", "100ms"];
   assert.equal((await runIsolated(context, [...args, "t\udcfcr"])).code, 4);
   const lost = await runIsolated(context, [...args, "t\udc00r"]);
@@ -169,7 +169,7 @@ test("keys: are told as a shell reads them back, and never as commands to the te
   assert.match(unknown.stderr, /unknown command '\\x1b\]0;x\\x07'/u);
 });
 
-test("usage: a wrong flag is told in JSON when JSON was asked for", async (context) => {
+test("usage: with -o json, an unknown flag is reported as JSON", async (context) => {
   const { code, stderr } = await runIsolated(context, ["-o", "json", "get", "k", "--nope"]);
   assert.equal(code, 2);
   const error = JSON.parse(stderr) as { code: string; exitCode: number; what: string };
@@ -177,13 +177,13 @@ test("usage: a wrong flag is told in JSON when JSON was asked for", async (conte
   assert.match(error.what, /--nope/u);
 });
 
-test("usage: dash has no JSON, and says what has", async (context) => {
+test("usage: dash rejects -o json and suggests status -o json", async (context) => {
   const { code, stdout, stderr } = await runIsolated(context, ["dash", "--once", "-o", "json"]);
   assert.deepEqual([code, stdout], [2, ""]);
   assert.deepEqual((JSON.parse(stderr) as { try: string[] }).try, ["quorate status -o json"]);
 });
 
-test("unreachable: exit 4 names the rule that chose the endpoints", async (context) => {
+test("unreachable cluster: a command exits 4 and names the flag or variable that set the endpoints", async (context) => {
   const flagged = await runIsolated(context, [
     "get",
     "k",
@@ -201,7 +201,7 @@ test("unreachable: exit 4 names the rule that chose the endpoints", async (conte
   assert.match(inherited.stderr, /endpoints: from QUORATE_ENDPOINTS/u);
 });
 
-test("unreachable: status prints its table and exits 4", async (context) => {
+test("unreachable cluster: status still prints its report, and exits 4", async (context) => {
   const args = ["status", "--endpoints", NOBODY, "-o", "json"];
   const { code, stdout, stderr } = await runIsolated(context, args);
   assert.equal(code, 4);
@@ -214,14 +214,14 @@ test("unreachable: status prints its table and exits 4", async (context) => {
   assert.equal((JSON.parse(stderr) as { exitCode: number }).exitCode, 4);
 });
 
-test("status: waiting in vain is exit 8", async (context) => {
+test("status --wait exits 8 when it times out", async (context) => {
   const args = ["status", "--wait", "leader", "--endpoints", NOBODY, "--timeout", "200ms"];
   const { code, stderr } = await runIsolated(context, args);
   assert.equal(code, 8);
   assert.match(stderr, /the cluster has no leader with a quorum after 200 ms/u);
 });
 
-test("local commands: what is left of a cluster is not offered in its own place", async (context) => {
+test("local commands: the leftover folder of a missing cluster is not suggested as an alternative", async (context) => {
   const home = temporaryFolder(context);
   mkdirSync(join(home, "quorate", "gone", "nodes", "n1"), { recursive: true });
   const { stderr } = await runIsolated(context, ["logs", "--name", "gone"], {
@@ -231,7 +231,7 @@ test("local commands: what is left of a cluster is not offered in its own place"
   assert.doesNotMatch(stderr, /there is "gone"/u);
 });
 
-test("local commands: without a cluster exit 3 and the way to one; down and ps exit 0", async (context) => {
+test("local commands: without a cluster, node commands exit 3 and suggest up, while down and ps exit 0", async (context) => {
   for (const args of [["kill", "n1"], ["start"], ["stop", "all"], ["pause", "n1"], ["logs"]]) {
     const { code, stderr } = await runIsolated(context, args);
     assert.equal(code, 3, args.join(" "));

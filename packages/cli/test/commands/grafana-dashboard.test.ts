@@ -30,7 +30,7 @@ const { panels, templating } = JSON.parse(
   readFileSync(join(REPOSITORY, "monitoring/dashboard.json"), "utf8"),
 ) as { panels: readonly Panel[]; templating: { list: readonly { name: string; query: string }[] } };
 
-test("no panel shows missing data as a number, or draws a line across it", () => {
+test("Grafana: no panel shows missing data as a number, or draws a line across a gap", () => {
   for (const { title, type, targets, fieldConfig } of panels) {
     assert.match(type, /^(?:stat|timeseries)$/u, `${title}: how does it show missing data?`);
     assert.equal(fieldConfig.overrides, undefined, title);
@@ -40,7 +40,7 @@ test("no panel shows missing data as a number, or draws a line across it", () =>
   }
 });
 
-test("a stat without data has a warning colour, and does not keep its last value", () => {
+test("Grafana: a stat panel without data shows a warning colour instead of its last value", () => {
   for (const { title, targets, fieldConfig } of panels.filter(({ type }) => type === "stat")) {
     const { noValue, mappings: [first] = [] } = fieldConfig.defaults;
     assert.deepEqual([first?.type, first?.options.match], ["special", "null+nan"], title);
@@ -50,7 +50,7 @@ test("a stat without data has a warning colour, and does not keep its last value
   }
 });
 
-test("a cluster whose nodes are all down can still be selected", () => {
+test("Grafana: a cluster whose nodes are all down can still be selected", () => {
   const job = templating.list.find(({ name }) => name === "job");
   assert.match(job?.query ?? "", /^label_values\(up\{/u);
 });

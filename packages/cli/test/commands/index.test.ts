@@ -18,7 +18,7 @@ async function loadedFor(...args: readonly string[]): Promise<string[]> {
   return line.program.commands.filter((c) => c.summary() !== "").map((c) => c.name());
 }
 
-test("commands: every file adds the commands that stand under its name, with their aliases", async () => {
+test("commands: every command file registers exactly the names and aliases that the index lists", async () => {
   for (const file of COMMAND_GROUPS.flatMap((group) => group.files)) {
     const line = emptyLine();
     (await file.load())(line);
@@ -30,14 +30,14 @@ test("commands: every file adds the commands that stand under its name, with the
   }
 });
 
-test("commands: a command line loads the command that it names, wherever options stand", async () => {
+test("commands: only the invoked command is loaded, regardless of the position of options", async () => {
   assert.deepEqual(await loadedFor("get", "put"), ["get"]);
   assert.deepEqual(await loadedFor("--name", "put", "get", "x"), ["get"]);
   assert.deepEqual(await loadedFor("--name=put", "top", "--once"), ["dash"]);
   assert.deepEqual(await loadedFor("get", "--help"), ["get"]);
 });
 
-test("commands: help, completion and a wrong name know every command whole", async () => {
+test("commands: all commands are loaded for help, completion or an unknown command name", async () => {
   const all = await loadedFor();
   assert.ok(all.length > 20);
   for (const args of [["help", "get"], ["complete", "bash", ""], ["gte", "x"], ["--help"]]) {

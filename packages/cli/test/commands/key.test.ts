@@ -31,7 +31,7 @@ function prepare(t: TestContext) {
   return { folder, file, run, json, text: () => fs.readFileSync(file, "utf8") };
 }
 
-test("key create: of two at the same time one writes, and both report that key", async (t) => {
+test("key create: two concurrent runs write one key, and both report that key", async (t) => {
   const { folder, file, json, text } = prepare(t);
   const both = await Promise.all([1, 2].map(() => json("create", file, "--cluster-id", "prod")));
   assert.equal(both.filter(({ isChanged }) => isChanged).length, 1);
@@ -59,7 +59,7 @@ test("key create: another cluster's key, or any other file, is never overwritten
   assert.equal((await run("create", file, "--cluster-id", "a/b")).code, 2);
 });
 
-test("key rotate and retire: a repeat changes nothing, and retire needs the cluster or --force", async (t) => {
+test("key rotate and key retire are idempotent, and retire needs a reachable cluster or --force", async (t) => {
   const { file, run, json, text } = prepare(t);
   const created = await json("create", file, "--cluster-id", "prod");
   const rotated = await json("rotate", file);
@@ -80,7 +80,7 @@ test("key rotate and retire: a repeat changes nothing, and retire needs the clus
   assert.equal((await json("retire", file)).isChanged, false);
 });
 
-test("key rotate: of two at the same time, the file has the CA of each that succeeds", async (t) => {
+test("key rotate: exactly one of two concurrent runs succeeds, and the file has that run's CA", async (t) => {
   const { file, run, json, text } = prepare(t);
   await json("create", file, "--cluster-id", "prod");
   const both = await Promise.all([run("rotate", file), run("rotate", file)]);
@@ -92,13 +92,13 @@ test("key rotate: of two at the same time, the file has the CA of each that succ
   );
 });
 
-test("key: a missing file is named, and without any key the command asks for one", async (t) => {
+test("key rotate: exits 3 for a missing key file, and asks which key to use if none is given", async (t) => {
   const { file, run } = prepare(t);
   assert.equal((await run("rotate", file)).code, 3);
   assert.match((await run("rotate")).stderr, /which cluster key/u);
 });
 
-test("key retire: only certificates that have not expired count for a user", async () => {
+test("key retire: expired certificates are ignored when listing the affected users", async () => {
   const key = await rotateClusterKey(await createClusterKey("prod"));
   const [old, next] = [key.previous?.id ?? "", key.signer.id];
   const user = (name: string, ends: Record<string, number>): UserInfo => ({

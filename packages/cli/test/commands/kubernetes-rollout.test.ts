@@ -49,7 +49,7 @@ function changes(status: object, node: object = {}, variables: object = {}): str
   return spawnSync("sh", ["-c", script, "rollout.sh", "0"], { env, encoding: "utf8" }).stdout;
 }
 
-test("rollout.sh: a filling store of 0.2.0 does not block it, but any fault beside that does", () => {
+test("rollout.sh: proceeds despite 0.2.0's warning of a nearly full store, but not with any other fault", () => {
   assert.match(changes({}), /evicted/u);
   for (const [status, node] of [
     [{ reasons: ["prod-1 is paused", FILLING] }, {}],
@@ -63,7 +63,7 @@ test("rollout.sh: a filling store of 0.2.0 does not block it, but any fault besi
   }
 });
 
-test("rollout.sh: deletes an unready pod that the budget protects only if the quorum does not need it", () => {
+test("rollout.sh: deletes an unready pod despite the disruption budget only if the quorum survives", () => {
   const unready = { READY: "False" };
   assert.match(
     changes({ lossesSafe: 0 }, { health: "down", role: null }, unready),
@@ -76,7 +76,7 @@ test("rollout.sh: deletes an unready pod that the budget protects only if the qu
   }
 });
 
-test("rollout.sh: evicts an unready pod only if its node is not needed, whatever the budget says", () => {
+test("rollout.sh: evicts an unready pod only if the quorum survives, even when the disruption budget allows more", () => {
   const unready = { READY: "False", HAS_BUDGET: "yes" };
   assert.match(changes({ lossesSafe: 1 }, {}, unready), /evicted/u);
   assert.doesNotMatch(changes({ lossesSafe: 0 }, {}, unready), /evicted/u);
@@ -85,7 +85,7 @@ test("rollout.sh: evicts an unready pod only if its node is not needed, whatever
   assert.match(changes({}, {}, { ...unready, READY_PODS: "1", PHASE: "Pending" }), /evicted/u);
 });
 
-test("rollout.sh: removes the fields of 0.2.0 before it applies the files", () => {
+test("rollout.sh: removes 0.2.0's obsolete manifest fields before it applies the manifests", () => {
   const made = changes({}, {}, { STRATEGY: "RollingUpdate" });
   assert.match(made, /"maxUnavailable":null.*"rollingUpdate":null.* apply /su);
 });

@@ -14,7 +14,7 @@ function manifests(settings: object = {}, count = 3): string {
   ).text;
 }
 
-test("kubernetes: no pod stops by itself, and the budget is a majority of any size", () => {
+test("kubernetes: updates use OnDelete, and the disruption budget keeps a majority at every cluster size", () => {
   assert.match(manifests(), /updateStrategy: \{ type: OnDelete,/u);
   assert.doesNotMatch(manifests(), /runAsUser|runAsGroup/u);
   const percent = Number(/minAvailable: (\d+)%/u.exec(manifests())?.[1]);
@@ -25,17 +25,17 @@ test("kubernetes: no pod stops by itself, and the budget is a majority of any si
   }
 });
 
-test("kubernetes: the nodes hold upgrades", () => {
+test("kubernetes: the manifests set QUORATE_HOLD_UPGRADES=true", () => {
   assert.match(manifests(), /name: QUORATE_HOLD_UPGRADES, value: "true"/u);
 });
 
-test("kubernetes: a setting changes the pods' template, and the number of nodes does not", () => {
+test("kubernetes: the pod template changes with the settings, but not with the number of nodes", () => {
   const template = (text: string): string => text.slice(text.indexOf("  template:"));
   assert.equal(template(manifests({}, 5)), template(manifests()));
   assert.notEqual(template(manifests({ "log-level": "debug" })), template(manifests()));
 });
 
-test("kubernetes: the certificates name the client Service, besides the user's names", () => {
+test("kubernetes: the TLS names include the client Service as well as the configured names", () => {
   const names = (settings: object): string =>
     /QUORATED_TLS_NAMES, value: "(.*)"/u.exec(manifests(settings))?.[1] ?? "missing";
   for (const own of ["a.example,b.example", ["a.example", "b.example"]]) {
@@ -44,7 +44,7 @@ test("kubernetes: the certificates name the client Service, besides the user's n
   assert.equal(names({ "cluster-key": undefined }), "");
 });
 
-test("kubernetes: a new overlay sets only what was edited in the base", () => {
+test("kubernetes: a new overlay contains only the values that the user edited in the base manifest", () => {
   const changes = (base: string): string[] =>
     [...overlayFile("prod", base).text.matchAll(/^ +- .* path: \S+\/(\w+\/\w+), value: (\S+)/gmu)]
       .map(([, field, value]) => `${field} ${value}`)

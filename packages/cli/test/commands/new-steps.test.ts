@@ -50,7 +50,7 @@ function paste({ stdout }: Ended, { members = "", failing = "none", input = "" }
     );
 }
 
-test("new --update: a host is removed only once its successor votes, and is then stopped", async (t) => {
+test("new --update: the printed steps remove and stop a node only after its replacement is a voter", async (t) => {
   const ended = await (await folderOf(t, THREE)).update("10.0.0.1 10.0.0.2 10.0.0.4");
   const start = "10.0.0.4 enable quorate";
   for (const members of ["n3:voter", "n3:voter n4.0a1b2c:staging n40:voter"]) {
@@ -65,12 +65,12 @@ test("new --update: a host is removed only once its successor votes, and is then
   assert.match(ended.stdout, /paste the same block again/u);
 });
 
-test("new --update: a cluster that shrinks also adds before it removes", async (t) => {
+test("new --update: new nodes are added before old nodes are removed, even if the cluster shrinks", async (t) => {
   const ended = await (await folderOf(t, THREE)).update("10.0.0.1 10.0.0.4");
   assert.deepEqual(paste(ended, { members: "n2:voter n3:voter" }), ["10.0.0.4 enable quorate"]);
 });
 
-test("new --update: moved nodes restart one at a time, or there is a warning", async (t) => {
+test("new --update: restarts nodes with changed addresses one at a time, or warns of an outage", async (t) => {
   const named = await (await folderOf(t, THREE)).update("n1=a n2=b n3=10.0.0.3:7002");
   const hosts = ["a", "b", "10.0.0.3"];
   assert.deepEqual(paste(named), [
@@ -89,7 +89,7 @@ test("new --update: moved nodes restart one at a time, or there is a warning", a
   }
 });
 
-test("new --update: refuses to rename a node's unit, or to give it to another node", async (t) => {
+test("new --update: refuses to rename a node's systemd unit or to reassign the unit to another node", async (t) => {
   const folder = await folderOf(t, THREE);
   const before = folder.read("quorate.json");
   for (const [hosts, why] of [
@@ -104,7 +104,7 @@ test("new --update: refuses to rename a node's unit, or to give it to another no
   }
 });
 
-test("new --update: a node keeps its unit when it no longer shares its host", async (t) => {
+test("new --update: a node keeps its systemd unit when it no longer shares its host", async (t) => {
   const folder = await folderOf(t, "a a:7002 b b:7002");
   const unit = folder.read("quorate-n1.service");
   assert.deepEqual(paste(await folder.update("a b"), { members: "n2:voter" }), [
@@ -121,7 +121,7 @@ test("new --update: a node keeps its unit when it no longer shares its host", as
   assert.equal(folder.read("quorate-n1.service"), unit);
 });
 
-test("new --update: a unit that 0.2.0 has left in the folder is used only on request", async (t) => {
+test("new --update: a leftover systemd unit from 0.2.0 is used only if the user opts in", async (t) => {
   const folder = await folderOf(t, "a b");
   const restarts = (ended: Ended): string[] => paste(ended).filter((call) => call !== "healthy");
   folder.write("quorate-n2.service", "[Unit]\n");
@@ -132,7 +132,7 @@ test("new --update: a unit that 0.2.0 has left in the folder is used only on req
   assert.deepEqual(restarts(await folder.update()), ["a restart quorate", "b restart quorate-n2"]);
 });
 
-test("new: the steps for nodes on this machine stop at the first failure", async (t) => {
+test("quorate new: the printed steps for local nodes stop at the first failure", async (t) => {
   const folder = await folderOf(t, LOCAL);
   assert.deepEqual(paste(folder.created), ["init", "healthy"]);
   assert.deepEqual(paste(folder.created, { failing: "init" }), ["init"]);

@@ -16,23 +16,39 @@ const NO_DISK = /^error: .* is a link to a missing directory/u;
 /** The state of /var/lib, the commands that produce it, and the refusal. */
 const CASES: readonly (readonly [string, string, RegExp | null])[] = [
   ["a new host", ":", null],
-  ["the link of 0.2.0", `${OLD}; touch private/quorate/raft.db; ${LINK}`, null],
-  ["that link after its directory was deleted", LINK, null],
-  ["a finished move", `${OLD}; mkdir quorate; touch quorate/raft.db`, null],
-  ["data without its link", `${OLD}; touch private/quorate/raft.db`, STILL_THERE],
+  ["the data directory symlink of 0.2.0", `${OLD}; touch private/quorate/raft.db; ${LINK}`, null],
+  ["the symlink of 0.2.0 whose target was deleted", LINK, null],
   [
-    "a move that still lacks the write-ahead log",
+    "data that was fully moved from its 0.2.0 location",
+    `${OLD}; mkdir quorate; touch quorate/raft.db`,
+    null,
+  ],
+  [
+    "data in the 0.2.0 location but no symlink",
+    `${OLD}; touch private/quorate/raft.db`,
+    STILL_THERE,
+  ],
+  [
+    "moved data whose write-ahead log was left behind",
     `${OLD}; mkdir quorate; touch quorate/raft.db private/quorate/raft.db-wal`,
     STILL_THERE,
   ],
-  ["two copies", `${OLD}; touch private/quorate/raft.db; cp -a private/quorate .`, STILL_THERE],
-  ["a link to a missing disk", "ln -s disk/data quorate", NO_DISK],
-  ["two links to a missing disk", `mkdir private; ln -s disk private/quorate; ${LINK}`, NO_DISK],
-  ["a private folder on a missing disk", `ln -s disk private; ${LINK}`, NO_DISK],
+  [
+    "data in both the old and the new location",
+    `${OLD}; touch private/quorate/raft.db; cp -a private/quorate .`,
+    STILL_THERE,
+  ],
+  ["a symlink to a missing disk", "ln -s disk/data quorate", NO_DISK],
+  [
+    "a chain of two symlinks to a missing disk",
+    `mkdir private; ln -s disk private/quorate; ${LINK}`,
+    NO_DISK,
+  ],
+  ["/var/lib/private on a missing disk", `ln -s disk private; ${LINK}`, NO_DISK],
 ];
 
 for (const [state, setUp, refusal] of CASES) {
-  const title = `the unit ${refusal === null ? "starts" : "refuses to start"} with ${state}`;
+  const title = `the systemd unit ${refusal === null ? "starts" : "refuses to start"} with ${state}`;
   const skip = process.platform === "linux" ? false : "the unit needs Linux's coreutils";
   test(title, { skip }, (t) => {
     const folder = mkdtempSync(join(tmpdir(), "quorate-unit-"));

@@ -122,7 +122,7 @@ function plain(text: string): string {
   return text.replaceAll(/[\uFEFF\r]/gu, "");
 }
 
-test("new --update: replaces every unedited file of 0.2.0, also after a checkout on Windows", async (t) => {
+test("new --update: replaces the unedited files of 0.2.0, even if they have a BOM and CRLF line ends", async (t) => {
   for (const platform of PLATFORMS) {
     const folder = await Folder.released(t, platform);
     for (const [path, text] of Object.entries(folder.files())) {
@@ -137,7 +137,7 @@ test("new --update: replaces every unedited file of 0.2.0, also after a checkout
   }
 });
 
-test("new --update: a changed value in a file of 0.2.0 is an edit", async (t) => {
+test("new --update: keeps a 0.2.0 file in which the user changed a value, and writes a .new file", async (t) => {
   for (const [platform, path, from, to, code] of [
     ["hosts", "quorate.service", "LISTEN=7081", "LISTEN=9100", 0],
     ["hosts", "quorate-x.service", "--data-dir /var/lib", "--data-dir /mnt", 0],
@@ -158,7 +158,7 @@ test("new --update: a changed value in a file of 0.2.0 is an edit", async (t) =>
   }
 });
 
-test("new --update: once an edit is merged, the same command prints the steps of the change", async (t) => {
+test("new --update: after a conflict is merged, rerunning the command prints the update steps", async (t) => {
   const folder = await Folder.released(t, "kubernetes");
   folder.edit("kubernetes.yaml", "10Gi", "77Gi");
   const change = ["--update", "-n", "3", "--image", "registry.example/quorate:b"];
@@ -175,7 +175,7 @@ test("new --update: once an edit is merged, the same command prints the steps of
   assert.match((await folder.run("--update")).stderr, /is missing.*--image/su);
 });
 
-test("new --update: a flag that an edit would override is a conflict", async (t) => {
+test("new --update: reports a conflict if a manual edit would override a flag", async (t) => {
   for (const [platform, from, to, flags] of [
     ["kubernetes", /image: ".*"/u, "image: other", imageArguments("kubernetes")],
     ["kubernetes", "replicas: 3", "replicas: 5", ["-n", "3"]],
@@ -205,14 +205,14 @@ test("new --update: warns of an --image or -n that may have no effect", async (t
   assert.match(await warnings("q:c"), /overrides --image.*overrides -n/u);
 });
 
-test("new --kubernetes: manual actions precede the pasted steps, and an update ends with the script", async (t) => {
+test("new --kubernetes: prints manual actions before the commands, and ends an update with rollout.sh", async (t) => {
   const folder = new Folder(t);
   const { stdout } = await folder.run("--kubernetes");
   assert.match(stdout, /storage class.*load quorate:.*\nNext:\n[^#]*$/su);
   assert.equal((await folder.succeed("--update")).next.at(-1), "sh prod/rollout.sh");
 });
 
-test("new --update: an update that ends early can be repeated, with the same steps", async (t) => {
+test("new --update: rerunning a failed update gives the same files and steps as a clean run", async (t) => {
   const whole = await Folder.released(t, "compose");
   const { next } = await whole.succeed("--update", "-n", "3");
   const folder = await Folder.released(t, "compose");
@@ -223,7 +223,7 @@ test("new --update: an update that ends early can be repeated, with the same ste
   assert.deepEqual(folder.files(), whole.files());
 });
 
-test("new: only --update replaces the package, and keeps the previous one", async (t) => {
+test("quorate new: only --update replaces the package tarball, and it keeps the previous tarball", async (t) => {
   const folder = new Folder(t);
   await folder.succeed("--compose");
   folder.write("image/quorate.tgz", "previous");
@@ -239,7 +239,7 @@ test("new: only --update replaces the package, and keeps the previous one", asyn
   }
 });
 
-test("new --compose: only a new cluster gets a memory limit, and the user's stays", async (t) => {
+test("new --compose: sets a memory limit only for a new cluster, and keeps a limit that the user set", async (t) => {
   const folder = new Folder(t);
   assert.deepEqual((await folder.succeed("--compose")).warnings, []);
   assert.match(folder.read("compose.yaml"), /mem_limit: \$\{NODE_MEMORY_LIMIT:-0\}.*max-size/su);
@@ -362,12 +362,12 @@ async function editAndUpdate(t: TestContext, platform: PlatformName, seed: numbe
 }
 
 for (const platform of PLATFORMS) {
-  test(`new --update: generated edits are kept, and all else is up to date (${platform})`, async (t) => {
+  test(`new --update: keeps random user edits and updates all other files (${platform})`, async (t) => {
     for (let seed = 1; seed <= 3; seed += 1) await editAndUpdate(t, platform, seed);
   });
 }
 
-test("new --update: adds the archiver to a folder of 0.2.0, starts none, and keeps its target", async (t) => {
+test("new --update: adds archiver files to a 0.2.0 folder without starting the archiver", async (t) => {
   const places = {
     hosts: "archiver/quorate-archiver.service",
     compose: "compose.yaml",

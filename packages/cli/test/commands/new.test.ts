@@ -44,7 +44,7 @@ class Folder {
   }
 }
 
-test("new: writes a private key, and a configuration with which a daemon is secure", async (t) => {
+test("quorate new: writes an owner-only cluster key and a secure node configuration", async (t) => {
   const folder = new Folder(t);
   const { code, stdout, stderr } = await folder.run("prod", ...THREE);
   assert.deepEqual([code, stderr], [0, ""]);
@@ -70,7 +70,7 @@ test("new: writes a private key, and a configuration with which a daemon is secu
   assert.deepEqual([autoJoin, advertiseAddress], [true, "10.0.0.2:7001"]);
 });
 
-test("new: a second run completes the folder, and keeps the key and edited files", async (t) => {
+test("quorate new: a second run recreates missing files, and keeps the key and edited files", async (t) => {
   const folder = new Folder(t);
   await folder.write(...THREE);
   const key = folder.read("cluster.key");
@@ -82,7 +82,7 @@ test("new: a second run completes the folder, and keeps the key and edited files
   assert.deepEqual([folder.read("cluster.key"), folder.read("quorate.service")], [key, "edited"]);
 });
 
-test("new: refuses a folder with other nodes, another cluster, or a missing or damaged key", async (t) => {
+test("quorate new: refuses a folder with other nodes, another cluster, or a missing or damaged key", async (t) => {
   const folder = new Folder(t);
   await folder.write(...THREE);
   const before = [folder.read("cluster.key"), folder.read("quorate.json")];
@@ -103,7 +103,7 @@ test("new: refuses a folder with other nodes, another cluster, or a missing or d
   assert.ok(!existsSync(join(folder.path, "cluster.key")));
 });
 
-test("new --update: changes only the list of nodes, and names the steps for the change", async (t) => {
+test("new --update: changes only the node list in quorate.json, and prints the steps to apply the change", async (t) => {
   const folder = new Folder(t);
   await folder.write(...THREE);
   const key = folder.read("cluster.key");
@@ -128,7 +128,7 @@ test("new --update: changes only the list of nodes, and names the steps for the 
   );
 });
 
-test("new: nodes that share a host get their own units and data directories", async (t) => {
+test("quorate new: nodes that share a host get their own systemd units and data directories", async (t) => {
   const folder = new Folder(t);
   const { next, warnings } = await folder.write("2001:db8::1", "[2001:db8::1]:7002", "c.example");
   assert.match(
@@ -143,7 +143,7 @@ test("new: nodes that share a host get their own units and data directories", as
   ]);
 });
 
-test("new: Prometheus scrapes each node at the port that its unit serves, and no two ports collide", async (t) => {
+test("quorate new: each Prometheus target matches its node's metrics port, and no ports collide", async (t) => {
   const folder = new Folder(t);
   const targets = (): string[] | null =>
     folder.read("monitoring/prometheus.yml").match(/(?<=- ").*(?=")/gu);
@@ -164,7 +164,7 @@ test("new: Prometheus scrapes each node at the port that its unit serves, and no
   );
 });
 
-test("new: invalid arguments are refused before anything is written", async (t) => {
+test("quorate new: invalid arguments are refused before anything is written", async (t) => {
   const folder = new Folder(t);
   for (const [why, ...args] of [
     [/name the hosts/u, "prod"],
@@ -192,7 +192,7 @@ test("new: invalid arguments are refused before anything is written", async (t) 
   assert.ok(!existsSync(folder.path));
 });
 
-test("new: generated names avoid the given ones, and a weak layout gets a warning", () => {
+test("quorate new: generated node names avoid explicit names, and 2 or 4 nodes cause a warning", () => {
   const nodes = parseHosts(["a,n1=b", "c", "d"]);
   assert.deepEqual(
     nodes.map(({ name }) => name),
@@ -204,7 +204,7 @@ test("new: generated names avoid the given ones, and a weak layout gets a warnin
 });
 
 // npm run prove -- deploy gives the container files to Compose and to a Kubernetes API server.
-test("new --kubernetes: the build context has this package, and only one file has the key", async (t) => {
+test("new --kubernetes: the build context contains the package, and no manifest contains the cluster key", async (t) => {
   const folder = new Folder(t);
   const { next } = await folder.write("--kubernetes", "--namespace", "shop", "-n", "5");
   const context = readdirSync(join(folder.path, "image")).toSorted();
@@ -221,7 +221,7 @@ test("new --kubernetes: the build context has this package, and only one file ha
   assert.doesNotMatch(next.join(), /rollout status/u);
 });
 
-test("new: with --etcd, every node has a port for etcd's API, and keeps it when others leave", async (t) => {
+test("new --etcd: every node gets an etcd API port, which stays the same when other nodes are removed", async (t) => {
   const folder = new Folder(t);
   const hosts = ["a=10.0.0.1", "b=10.0.0.2:7001", "c=10.0.0.2:7002", "d=10.0.0.2:7003"];
   const portsOf = ({ etcdEndpoints = [] }: NewResult): string[] =>
@@ -237,7 +237,7 @@ test("new: with --etcd, every node has a port for etcd's API, and keeps it when 
   assert.equal((await new Folder(t).run("prod", "--etcd", "10.0.0.1:2379")).code, 2);
 });
 
-test("new: --update --etcd turns the API on, and restarts one node at a time", async (t) => {
+test("new --update --etcd: enables the etcd API and restarts one node at a time", async (t) => {
   const folder = new Folder(t);
   await folder.write(...THREE);
   assert.equal((await folder.run("prod", "--etcd", ...THREE)).code, 9);

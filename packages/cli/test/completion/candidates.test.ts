@@ -21,7 +21,7 @@ function wordsAt(...words: string[]): string[] {
   return found.map(({ word }) => word);
 }
 
-test("the first word is a command, and of a command that has some, the second is too", () => {
+test("completion: offers commands for the first word and subcommands for the second", () => {
   assert.deepEqual(wordsAt("sta"), ["start", "status"]);
   assert.ok(wordsAt("").includes("up"));
   assert.ok(!wordsAt("").includes("complete"), "a hidden command is not offered");
@@ -29,7 +29,7 @@ test("the first word is a command, and of a command that has some, the second is
   assert.deepEqual(wordsAt("-q", "--name", "ux", "sto"), ["stop"]);
 });
 
-test("nodes are those of the named cluster, and the words that choose one", () => {
+test("completion: offers the selected cluster's node names, and selectors such as leader", () => {
   assert.deepEqual(wordsAt("kill", "n"), ["n1", "n2", "n3"]);
   assert.deepEqual(wordsAt("kill", "--name", "ux", "u"), ["u1", "u2"]);
   assert.deepEqual(wordsAt("--name=ux", "kill", "u1", ""), [
@@ -44,7 +44,7 @@ test("nodes are those of the named cluster, and the words that choose one", () =
   assert.deepEqual(wordsAt("member", "remove", "n1", "n"), [], "it takes one");
 });
 
-test("flags are the command's own and the global ones; their values are known where they can be", () => {
+test("completion: offers command flags, global flags and known flag values", () => {
   assert.deepEqual(wordsAt("get", "--con"), ["--consistency"]);
   assert.ok(wordsAt("get", "-").includes("--name"));
   assert.deepEqual(wordsAt("get", "--consistency", ""), ["linearizable", "stale"]);
@@ -53,14 +53,14 @@ test("flags are the command's own and the global ones; their values are known wh
   assert.deepEqual(wordsAt("status", "--name", "u"), ["ux"]);
 });
 
-test("files are left to the shell; keys, and what follows --, are nobody's to guess", () => {
+test("completion: leaves file names to the shell, and offers nothing for keys or after --", () => {
   assert.equal(complete(program, ["check-history", ""], KNOWN), "files");
   assert.equal(complete(program, ["verify", "--history", "a"], KNOWN), "files");
   assert.deepEqual(wordsAt("get", "a"), []);
   assert.deepEqual(wordsAt("put", "--", "--na"), []);
 });
 
-test("every command that takes nodes offers leader and follower", () => {
+test("completion: every command that takes nodes offers leader and follower", () => {
   const before = [
     ..."kill stop restart start pause resume logs remove-node move-leader".split(" "),
     "partition",

@@ -19,7 +19,7 @@ function judgeEach(
   return ["wait", 1_000];
 }
 
-test("patience: what moves is waited for without an end", () => {
+test("ProgressTimeout: never expires while there is progress and no total limit", () => {
   const limits = { stallMs: 5_000, totalMs: null };
   assert.deepEqual(
     judgeEach(limits, (second) => String(Math.floor(second / 4))),
@@ -27,7 +27,7 @@ test("patience: what moves is waited for without an end", () => {
   );
 });
 
-test("patience: what has not moved for long enough stands still, wherever it is", () => {
+test("ProgressTimeout: reports a stall after stallMs without progress", () => {
   const limits = { stallMs: 5_000, totalMs: null };
   assert.deepEqual(
     judgeEach(limits, (second) => String(Math.min(second, 40))),
@@ -35,11 +35,11 @@ test("patience: what has not moved for long enough stands still, wherever it is"
   );
 });
 
-test("patience: the longest time is the end, also of what moves", () => {
+test("ProgressTimeout: expires after totalMs even while there is progress", () => {
   assert.deepEqual(judgeEach({ stallMs: 5_000, totalMs: 20_000 }, String), ["expired", 20]);
 });
 
-test("patience: time in which the command itself was paused does not count as a standstill", () => {
+test("ProgressTimeout: time during which the CLI process was suspended does not count as a stall", () => {
   let nowMs = 0;
   const timeout = new ProgressTimeout({ stallMs: 5_000, totalMs: null }, () => nowMs);
   timeout.check("");

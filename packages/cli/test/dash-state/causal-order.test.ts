@@ -75,8 +75,8 @@ function followElections(seed: number) {
   return { events, arrived, feed: cluster.state.feed, printed };
 }
 
-describe("events are in causal order", () => {
-  it("no event of simulated elections precedes its cause, with skewed clocks and delayed reports", () => {
+describe("the dashboard shows events in causal order", () => {
+  it("no election event is listed before its cause, despite skewed clocks and delayed reports", () => {
     const kinds = new Set<string>();
     let disordered = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
@@ -100,14 +100,14 @@ describe("events are in causal order", () => {
     }
   });
 
-  it("a node is down before its peers detect it, though the dashboard learns it last", () => {
+  it("a node's crash is listed before its peers' disconnect events, even if the dashboard learns of it later", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.refuse("n3");
     assert.deepEqual(cluster.feed(), ["n3 is down (connection refused)", "n1 lost n3"]);
   });
 
-  it("a partition ends before its nodes reconnect, though they report its end one by one", () => {
+  it("the end of a partition is listed before the reconnections, even if a node reports the end late", () => {
     const cluster = new SyntheticCluster(THREE);
     const cut = (peer: string) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const;
     cluster.report();
@@ -122,7 +122,7 @@ describe("events are in causal order", () => {
     assert.deepEqual(cluster.feed().slice(-2), ["cluster is no longer partitioned", "n2 found n1"]);
   });
 
-  it("a crash is not taken for the cause of a connection that was lost long before", () => {
+  it("a crash is not listed before a disconnect that happened long before the crash", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.pass(5_000);
@@ -130,7 +130,7 @@ describe("events are in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n3", "n3 is down (connection refused)"]);
   });
 
-  it("a refusal follows the latest of two requests for the same pre-vote", () => {
+  it("a pre-vote refusal is listed after the later of two requests for that pre-vote", () => {
     const cluster = new SyntheticCluster(THREE);
     const request = { kind: "roleChanged", details: { to: "preCandidate", term: 8 } } as const;
     const details = { candidateId: "n3", term: 8, preVote: true };
@@ -142,7 +142,7 @@ describe("events are in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n3 asked", "n3 asked again", "n1 refused"]);
   });
 
-  it("a new leader's commits are not merged into a line before its election", () => {
+  it("a new leader's commits are not merged into an event line that precedes its election", () => {
     const cluster = new SyntheticCluster(THREE);
     const commit = (sequence: number, lastIndex: number): NodeEvent =>
       eventOf(sequence, "", { kind: "committed", details: { firstIndex: lastIndex, lastIndex } });
@@ -155,7 +155,7 @@ describe("events are in causal order", () => {
     ]);
   });
 
-  it("a repeat is not merged across its opposite, so the last line stays true", () => {
+  it("two disconnect events are not merged if a reconnect lies between them", () => {
     const cluster = new SyntheticCluster(THREE);
     const lost = { kind: "peerDisconnected" } as const;
     const found = eventOf(2, "found n2", { kind: "peerConnected" });
@@ -164,7 +164,7 @@ describe("events are in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n2", "n1 found n2", "n1 lost n2"]);
   });
 
-  it("--plain waits for a missing cause, but not forever, and summarizes after the events", () => {
+  it("dash --plain delays an event for a limited time while its cause is missing, then prints a summary", () => {
     const cluster = new SyntheticCluster(THREE);
     const printed: string[] = [];
     const plain = new PlainLog({ ascii: false, hint: String, write: (line) => printed.push(line) });

@@ -24,7 +24,7 @@ function stopped(): SyntheticCluster {
   return cluster;
 }
 
-test("a removed node disappears once it has no process and does not reply", () => {
+test("dashboard: a removed node disappears once it has no process and does not reply", () => {
   const cluster = new SyntheticCluster([...THREE, "n4"]);
   const view = () => cluster.view();
   const shown = (): string[] => view().rows.map(({ id }) => id);
@@ -44,7 +44,7 @@ test("a removed node disappears once it has no process and does not reply", () =
   assert.deepEqual(shown(), cluster.ids, "it is a member again");
 });
 
-test("a rebuilt cluster keeps nothing of the old lineage, and is announced once", () => {
+test("dashboard: a rebuilt cluster is announced once, and the old cluster's terms and log are dropped", () => {
   const cluster = stopped();
   const old = cluster.state.feed.length;
   for (const id of THREE) {
@@ -70,7 +70,7 @@ test("a rebuilt cluster keeps nothing of the old lineage, and is announced once"
   assert.ok([...reigns, ...stints, ...termStarts].every(({ term }) => (term ?? 0) <= 1));
 });
 
-test("a local cluster that is rebuilt larger is recognized at whichever node replies first", () => {
+test("dashboard: detects a local cluster rebuilt with more nodes, even if a new node replies first", () => {
   const cluster = stopped();
   const address = addressOf("n4");
   cluster.input({ kind: "local", nodes: [{ id: "n4", address, state: "running", pid: 4 }] });
@@ -80,7 +80,7 @@ test("a local cluster that is rebuilt larger is recognized at whichever node rep
   assert.match(cluster.feed().join(), /was rebuilt/u);
 });
 
-test("one node with a new data directory is not a rebuilt cluster", () => {
+test("dashboard: one node with a new data directory is not reported as a rebuilt cluster", () => {
   for (const order of [THREE, THREE.toReversed()]) {
     const cluster = stopped();
     for (const id of order) cluster.report([id], id === "n1" ? EMPTY : { bootId: "new" });
@@ -88,7 +88,7 @@ test("one node with a new data directory is not a rebuilt cluster", () => {
   }
 });
 
-test("a restarted node is back before it does anything", () => {
+test("dashboard: a restarted node's 'is back' line precedes its new events", () => {
   const cluster = stopped();
   cluster.report(["n3"], { bootId: "new", uptimeMs: 2000 });
   cluster.events("n3", [eventOf(1, "voted", { wallMs: cluster.atMs - 1500 })], true);
@@ -96,21 +96,21 @@ test("a restarted node is back before it does anything", () => {
   assert.equal(cluster.state.feed.at(-1)?.atMs, cluster.atMs - 1500);
 });
 
-test("a resumed node is back before it does anything", () => {
+test("dashboard: a resumed node's 'is back' line precedes its new events", () => {
   const cluster = SyntheticCluster.healthy(THREE);
   cluster.pass(3000, ["n3"]);
   cluster.events("n3", [eventOf(1, "voted")]);
   assert.deepEqual(cluster.feed().slice(-2), ["n3 is back after 3 s", "n3 voted"]);
 });
 
-test("a new node at the address of a removed one is not said to be back", () => {
+test("dashboard: a new node at a removed node's address is not reported as being back", () => {
   const cluster = SyntheticCluster.healthy(THREE);
   cluster.refuse("n3");
   cluster.receive("n3", { kind: "state", status: statusOf("n4", ["n1", "n2", "n4"]) });
   assert.doesNotMatch(cluster.feed().join("\n"), /is back/u);
 });
 
-test("after a full restart, the quorum precedes the commits, and no leader is missed", () => {
+test("dashboard: after a full restart, the regained quorum is listed before the new commits", () => {
   const cluster = stopped();
   cluster.report(["n1"], { bootId: "new", uptimeMs: 2000 });
   const details = { firstIndex: 1046, lastIndex: 1046 };
@@ -123,7 +123,7 @@ test("after a full restart, the quorum precedes the commits, and no leader is mi
   ]);
 });
 
-test("a role that is older than the dashboard is timed from the node's event", () => {
+test("dashboard: a role taken before the dashboard opened is dated from the node's past event", () => {
   const cluster = new SyntheticCluster(THREE);
   const wallMs = cluster.atMs - 43_000;
   cluster.report(["n1"]);
@@ -131,7 +131,7 @@ test("a role that is older than the dashboard is timed from the node's event", (
   assert.equal(cluster.view().timeline.stints[0]?.atMs, wallMs);
 });
 
-test("behind a balancer, an isolated node does not make the others look stopped", () => {
+test("dashboard: nodes seen through a load balancer and an isolated node are unreachable, not down", () => {
   const cluster = new SyntheticCluster([]);
   const health = () => cluster.view().health;
   const via = addressOf("n9");

@@ -171,7 +171,7 @@ async function drawn({ known, there }: MadeCluster) {
   return { health, leader: report.leader?.id ?? null, reasons: report.reasons };
 }
 
-test("status and the dashboard: the same health, leader and reasons for any cluster", async () => {
+test("status and the dashboard report the same health, leader and reasons for random clusters", async () => {
   const seen = new Set<unknown>();
   await fc.assert(
     fc.asyncProperty(plan, async (made) => {
@@ -195,26 +195,42 @@ const [A, B, C] = [{ stateHash: "a" }, { stateHash: "b" }, { stateHash: "c" }];
 
 /** What n1, n2 (the leader), … say, null for one that is down; and the reasons about the store. */
 const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string[]])[] = [
-  ["a follower differs", [{}, {}, ALARM], [blamed("n3")]],
-  ["the leader differs", [ALARM, {}, ALARM], [blamed("n2")]],
-  ["the leader differs while a member is down", [ALARM, {}, ALARM, ALARM, null], [blamed("n2")]],
-  ["one versus one", [ALARM, {}, null], [undecided("n2 versus n1")]],
+  ["a follower whose state diverged is named", [{}, {}, ALARM], [blamed("n3")]],
+  ["a leader whose state diverged is named", [ALARM, {}, ALARM], [blamed("n2")]],
   [
-    "three states",
+    "a diverged leader is named even while a member is down",
+    [ALARM, {}, ALARM, ALARM, null],
+    [blamed("n2")],
+  ],
+  [
+    "no node is blamed if the only two running nodes have different states",
+    [ALARM, {}, null],
+    [undecided("n2 versus n1")],
+  ],
+  [
+    "no node is blamed if all three nodes have different states",
     [{ ...A, ...ALARM }, B, { ...C, ...ALARM }],
     [undecided("n1 versus n2 versus n3")],
   ],
-  ["the wrong member is down", [null, A, { ...A, differsFrom: "n1" }], [blamed("n1")]],
-  ["an idle cluster after the remedy", [{ ...A, ...ALARM }, A, { ...A, ...ALARM }], []],
-  ["an alarm about a removed member", [{ differsFrom: "n5" }, {}, {}], []],
-  ["an idle cluster differs without an alarm", [A, B, A], [blamed("n2")]],
   [
-    "hashes of other entries or versions",
+    "a diverged member is named even while it is down",
+    [null, A, { ...A, differsFrom: "n1" }],
+    [blamed("n1")],
+  ],
+  [
+    "old divergence alarms are ignored once all state hashes match",
+    [{ ...A, ...ALARM }, A, { ...A, ...ALARM }],
+    [],
+  ],
+  ["a divergence alarm about a removed member is ignored", [{ differsFrom: "n5" }, {}, {}], []],
+  ["differing state hashes are reported even without an alarm", [A, B, A], [blamed("n2")]],
+  [
+    "state hashes from different indexes or versions are not compared",
     [A, { ...B, lastApplied: 9 }, { ...C, softwareVersion: "9.0.0" }],
     [],
   ],
   [
-    "applications with other hash versions",
+    "application hashes with different hash versions are not compared",
     [
       { ...A, applicationHash: "a" },
       { ...A, applicationHash: "1:b" },
@@ -223,14 +239,14 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
     [],
   ],
   [
-    "applications with the same hash version",
+    "differing application hashes of the same hash version are reported",
     ["1:a", "1:a", "1:b"].map((applicationHash) => ({ stateHash: "a", applicationHash })),
     [
       "the state of n3 differs from the majority's. If a new version of the application hashes differently, change its hashVersion. Otherwise: quorate member replace n3",
     ],
   ],
   [
-    "a member with another hash version takes no side",
+    "a member with another hash version does not break a tie between states",
     [
       { ...A, applicationHash: "1:a" },
       { ...A, applicationHash: "b" },
@@ -239,7 +255,7 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
     [undecided("n2 versus n3")],
   ],
   [
-    "alarms about a member that has since changed its hash version",
+    "alarms about a member that has since changed its hash version are ignored",
     [
       { ...A, ...ALARM, applicationHash: "a" },
       { ...A, applicationHash: "1:b" },
@@ -248,7 +264,7 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
     [],
   ],
   [
-    "a skipped application hash is no difference",
+    "a skipped application hash does not count as divergence",
     [
       { ...A, applicationHash: "a" },
       { ...A, skippedHashVersion: 0 },
@@ -257,7 +273,7 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
     [],
   ],
   [
-    "a skipped application hash hides no alarm",
+    "a divergence alarm is reported even if the application hash was skipped",
     [
       { ...A, skippedHashVersion: 0 },
       { ...A, applicationHash: "a" },
@@ -265,16 +281,16 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
     ],
     [blamed("n3")],
   ],
-  ["a store with room", [{}, { storeBytes: 79 }, {}], []],
+  ["a store that is 79% full causes no warning", [{}, { storeBytes: 79 }, {}], []],
   [
-    "a nearly full store",
+    "a store that is 80% full causes a warning",
     [{}, { storeBytes: 80 }, {}],
     [
       "the store is 80 % full; puts will be rejected at 100 %: delete keys, or raise --store-max-bytes",
     ],
   ],
   [
-    "a full store",
+    "a full store is reported as rejecting puts",
     [{}, { storeBytes: 100 }, {}],
     ["the store is 100 % full; puts are rejected: delete keys, or raise --store-max-bytes"],
   ],

@@ -5,10 +5,10 @@ import { addressOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];
 
-describe("select: health", () => {
+describe("dashboard view: cluster health", () => {
   const healthOf = (cluster: SyntheticCluster) => cluster.view().health;
 
-  it("goes from connecting over degraded to no quorum to unreachable as nodes are lost", () => {
+  it("health goes from healthy to degraded, noQuorum and unreachable as nodes fail", () => {
     const cluster = new SyntheticCluster(THREE);
     const seen = [healthOf(cluster)];
     cluster.report();
@@ -20,13 +20,13 @@ describe("select: health", () => {
     assert.deepEqual(seen, ["connecting", "healthy", "degraded", "noQuorum", "unreachable"]);
   });
 
-  it("is not called no quorum before every node had time to answer", () => {
+  it("health is connecting, not noQuorum, until every node has had time to reply", () => {
     const cluster = new SyntheticCluster(THREE);
     cluster.report(["n1"]);
     assert.equal(healthOf(cluster), "connecting");
   });
 
-  it("with a quorum and nobody leading it is noLeader, and counts since when", () => {
+  it("health is noLeader if a quorum has no leader, and the time without a leader is tracked", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.report(["n2"], { role: "follower", leaderId: null, electionTimerLeft: 0.5 });
     cluster.pass(1_200);
@@ -35,7 +35,7 @@ describe("select: health", () => {
     assert.equal(view.noLeaderForMs, 1_200);
   });
 
-  it("a full disk, and a leader that is cut off, are no health", () => {
+  it("health is degraded with a full disk, and noLeader with an isolated leader", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     change(cluster, "n1", { storageState: "full" });
     assert.equal(healthOf(cluster), "degraded");
@@ -48,7 +48,7 @@ describe("select: health", () => {
   });
 
   // Rules: S32
-  it("losses that are safe are those above the quorum (Raft §5.3)", () => {
+  it("the number of tolerated failures is the number of live voters minus the quorum (Raft §5.3)", () => {
     const cluster = SyntheticCluster.healthy(["n1", "n2", "n3", "n4", "n5"]);
     const safe = () => cluster.view().report.lossesSafe;
     const seen = [safe()];
@@ -60,14 +60,14 @@ describe("select: health", () => {
   });
 });
 
-describe("select: rows", () => {
+describe("dashboard view: node rows", () => {
   const rowOf = (cluster: SyntheticCluster, id: string) => {
     const row = cluster.view().rows.find((known) => known.id === id);
     assert.ok(row !== undefined);
     return row;
   };
 
-  it("a node appears once, under the address that answers", () => {
+  it("a node that is reachable at two addresses has only one row", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.input({ kind: "watch", address: "localhost:7001", nodeId: null });
     const status = statusOf("n1", THREE);
@@ -77,13 +77,13 @@ describe("select: rows", () => {
     assert.deepEqual(ids, THREE);
   });
 
-  it("names sort by their numbers", () => {
+  it("node names sort numerically, so n9 precedes n10", () => {
     const cluster = SyntheticCluster.healthy(["n10", "n9", "n1"]);
     const ids = cluster.view().rows.map((row) => row.id);
     assert.deepEqual(ids, ["n1", "n9", "n10"]);
   });
 
-  it("lag takes the newest that is known of a log: its owner's word or the leader's", () => {
+  it("a follower's lag uses the higher of its reported last index and the leader's matchIndex", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     change(cluster, "n2", { lastLogIndex: 1100 });
     assert.equal(rowOf(cluster, "n1").lag, 53);
@@ -93,7 +93,7 @@ describe("select: rows", () => {
     assert.equal(rowOf(cluster, "n2").lag, 0);
   });
 
-  it("a process that this machine sees paused or stopped is called so at once", () => {
+  it("a node is shown as paused or down as soon as its local process is seen paused or stopped", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const local = (state: "paused" | "stopped") =>
       cluster.input({
@@ -108,7 +108,7 @@ describe("select: rows", () => {
     assert.equal(rowOf(cluster, "n3").condition, "down");
   });
 
-  it("a process that takes in its data starts, and is not gone", () => {
+  it("a node that is loading its data is shown as starting, not as down", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     const starting = { percent: 43, doing: "loading its snapshot", moves: 1 };
@@ -120,7 +120,7 @@ describe("select: rows", () => {
     assert.equal(rowOf(cluster, "n3").condition, "follower", "it answers: that is newer");
   });
 
-  it("figures of a node that was lost are kept and marked stale", () => {
+  it("the last status of a node that went down is kept and marked stale", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     const row = rowOf(cluster, "n3");
@@ -130,7 +130,7 @@ describe("select: rows", () => {
     assert.equal(rowOf(cluster, "n1").isStale, false);
   });
 
-  it("a member that does not vote is a learner", () => {
+  it("a non-voting member is shown as learner or staging, and is not counted in the cluster size", () => {
     const cluster = new SyntheticCluster(THREE);
     for (const role of ["learner", "staging"] as const) {
       const members = THREE.map((id) => ({
@@ -145,7 +145,7 @@ describe("select: rows", () => {
     }
   });
 
-  it("a node that was removed is retired, whatever its last role", () => {
+  it("a removed node is shown as retired instead of with its last role", () => {
     const cluster = new SyntheticCluster(THREE);
     const members = ["n1", "n2"].map((id) => ({
       id,

@@ -14,8 +14,8 @@ function verdictOf(cluster: SyntheticCluster, id: string): string | undefined {
   return cluster.state.links.get(addressOf(id))?.verdict;
 }
 
-describe("store: events of before", () => {
-  it("stand at the time that the nodes give them, before what was heard later", () => {
+describe("dashboard state: events from before the dashboard connected", () => {
+  it("past events are ordered by their nodes' timestamps, before live events", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.events(
@@ -34,7 +34,7 @@ describe("store: events of before", () => {
     assert.equal(cluster.state.feed[0]?.atMs, NOON - 8_000);
   });
 
-  it("commits are left out, and what is older than half a day; repeats fold", () => {
+  it("replayed past events omit commits and events older than 12 hours, and repeats are merged", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const details = { firstIndex: 1, lastIndex: 9 };
     cluster.events(
@@ -51,35 +51,35 @@ describe("store: events of before", () => {
     assert.equal(cluster.state.feed[0]?.times, 2);
   });
 
-  it("a clock that is ahead puts nothing into the future", () => {
+  it("a past event from a node whose clock is ahead is not dated in the future", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "started", { wallMs: NOON + 60_000 })], true);
     assert.equal(cluster.state.feed[0]?.atMs, NOON);
   });
 });
 
-describe("store: what is known of a node", () => {
-  it("is live from its first state on", () => {
+describe("dashboard state: the status and connection of a node", () => {
+  it("a node is shown as live once its first status arrives", () => {
     const cluster = new SyntheticCluster(THREE);
     assert.equal(verdictOf(cluster, "n1"), "connecting");
     cluster.report(["n1"]);
     assert.equal(verdictOf(cluster, "n1"), "live");
   });
 
-  it("a delta changes only the fields it names", () => {
+  it("a status delta changes only the fields that it contains", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.receive("n1", { kind: "delta", changed: { commitIndex: 1046 } });
     const expected = { ...statusOf("n1", THREE), commitIndex: 1046 };
     assert.deepEqual(cluster.state.links.get(addressOf("n1"))?.status, expected);
   });
 
-  it("a delta before any state is not taken for a state", () => {
+  it("a status delta that arrives before any full status is ignored", () => {
     const cluster = new SyntheticCluster(THREE);
     cluster.receive("n1", { kind: "delta", changed: { commitIndex: 9 } });
     assert.equal(cluster.state.links.get(addressOf("n1"))?.status, null);
   });
 
-  it("a report of a kind from the future changes nothing", () => {
+  it("a report of an unknown kind leaves the dashboard state unchanged", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const before = cluster.state;
     const report = { kind: "weather" } as unknown as LinkReport;
@@ -87,14 +87,14 @@ describe("store: what is known of a node", () => {
     assert.deepEqual(cluster.state, before);
   });
 
-  it("a cut connection alone does not say that the process is gone", () => {
+  it("a dropped connection alone does not mark the node as down", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.end("n3", "connecting", "the connection was cut");
     assert.equal(verdictOf(cluster, "n3"), "connecting");
     assert.deepEqual(cluster.feed(), []);
   });
 
-  it("a refused connection says so, once", () => {
+  it("repeated connection refusals report the node as down only once", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.end("n3", "refused", "connection refused");
@@ -103,7 +103,7 @@ describe("store: what is known of a node", () => {
     assert.deepEqual(cluster.feed(), ["n3 is down (connection refused)"]);
   });
 
-  it("without a tick for 1.5 s it is silent, and not before", () => {
+  it("a node is marked silent only after 1.5 s without a keepalive tick", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.pass(1_250, ["n3"]);
     assert.equal(verdictOf(cluster, "n3"), "live");
@@ -114,7 +114,7 @@ describe("store: what is known of a node", () => {
     ]);
   });
 
-  it("a tick after silence brings it back with what it had", () => {
+  it("a silent node becomes live again at its next keepalive tick", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.pass(3_000, ["n3"]);
     cluster.receive("n3", { kind: "tick" });
@@ -122,7 +122,7 @@ describe("store: what is known of a node", () => {
     assert.equal(cluster.feed().at(-1), "n3 is back after 3 s");
   });
 
-  it("an unreachable node is reported with the node that heard it last", () => {
+  it("the event for an unreachable node says which peer last heard from the node, and when", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const peers = statusOf("n1", THREE).peers.map((peer) => ({ ...peer, lastContactMs: 4_100 }));
     const report: LinkReport = { kind: "delta", changed: { peers } };
@@ -133,7 +133,7 @@ describe("store: what is known of a node", () => {
     assert.equal(said, "n3 is unreachable (no answer in time); n1 last heard from it 4.1 s ago");
   });
 
-  it("a new bootId is a restart, told with how far it is behind", () => {
+  it("a new bootId is reported as a restart, with the number of entries that the node is behind", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.pass(12_000);
@@ -142,7 +142,7 @@ describe("store: what is known of a node", () => {
   });
 });
 
-describe("store: events", () => {
+describe("dashboard state: the event feed", () => {
   it("an event that is sent again after a resume is shown once", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const events = [eventOf(1, "voted for n2 in term 7"), eventOf(2, "saw term 8")];
@@ -156,7 +156,7 @@ describe("store: events", () => {
     ]);
   });
 
-  it("a restarted process counts its events anew", () => {
+  it("a restarted node's events are shown although their sequence numbers start again at 1", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(9, "voted for n2 in term 7")]);
     cluster.report(["n1"], { bootId: "boot-2" });
@@ -164,7 +164,7 @@ describe("store: events", () => {
     assert.equal(cluster.feed().at(-1), "n1 started");
   });
 
-  it("commits of all nodes fold into one line a second", () => {
+  it("commit events from all nodes are merged into one line per second", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     for (const [sequence, to] of [1, 2, 3, 4].entries()) {
       for (const id of THREE) {
@@ -179,7 +179,7 @@ describe("store: events", () => {
     assert.equal(cluster.feed().at(-1), "cluster committed entry 1045");
   });
 
-  it("what a slower node tells again of commits does not reach back into earlier lines", () => {
+  it("commits that a slower node reports again are not counted twice in the event feed", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const commit = (id: string, firstIndex: number, lastIndex: number) => {
       const details = { firstIndex, lastIndex };
@@ -196,7 +196,7 @@ describe("store: events", () => {
     assert.deepEqual(cluster.feed(), said);
   });
 
-  it("repeats within a second become ×n", () => {
+  it("a node's identical events within a second are merged into one line with a count", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "refused n3"), eventOf(2, "refused n3")]);
     cluster.events("n2", [eventOf(1, "refused n3")]);
@@ -207,13 +207,13 @@ describe("store: events", () => {
     ]);
   });
 
-  it("a gap tells how many were lost", () => {
+  it("a gap in a node's event stream is reported with the number of dropped events", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.receive("n1", { kind: "gap", lost: 7 });
     assert.deepEqual(cluster.feed(), ["n1 dropped 7 events before the dashboard could read them"]);
   });
 
-  it("the feed is bounded", () => {
+  it("the event feed keeps only the newest 500 lines", () => {
     const cluster = SyntheticCluster.healthy(["n1"]);
     cluster.events(
       "n1",
@@ -224,8 +224,8 @@ describe("store: events", () => {
   });
 });
 
-describe("store: the cluster", () => {
-  it("says that quorum is lost and back, but not while it is still connecting", () => {
+describe("dashboard state: quorum, leader and rates", () => {
+  it("the dashboard reports a lost and a regained quorum, but not while it is still connecting", () => {
     const cluster = new SyntheticCluster(THREE);
     for (const id of THREE) {
       cluster.report([id]);
@@ -238,7 +238,7 @@ describe("store: the cluster", () => {
     assert.ok(cluster.feed().includes("cluster regained its quorum: 2 of 3 voters up, 2 needed"));
   });
 
-  it("does not announce a lost quorum because its own first connections timed out", () => {
+  it("the dashboard reports no quorum loss when its own first connections time out", () => {
     const cluster = new SyntheticCluster(THREE);
     cluster.report(["n1"]);
     for (const id of ["n2", "n3"]) cluster.end(id, "silent", "connected, but not responding");
@@ -249,14 +249,14 @@ describe("store: the cluster", () => {
     );
   });
 
-  it("says that a cluster has no quorum if it had none when the dashboard opened", () => {
+  it("the dashboard reports a quorum that was already lost when the dashboard opened", () => {
     const cluster = new SyntheticCluster(THREE);
     cluster.report(["n1"], { role: "preCandidate", leaderId: null });
     for (const id of ["n2", "n3"]) cluster.refuse(id);
     assert.equal(cluster.feed().at(-1), "cluster has no quorum: 1 of 3 voters up, 2 needed");
   });
 
-  it("does not take its own stall for the silence of the nodes", () => {
+  it("a stall of the dashboard itself does not mark the nodes as silent", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.atMs += 2_000;
     cluster.input({ kind: "clock" });
@@ -268,7 +268,7 @@ describe("store: the cluster", () => {
     );
   });
 
-  it("says once that there is no leader, after a second without one", () => {
+  it("the dashboard reports a missing leader once, after one second", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.report(THREE, { role: "follower", leaderId: null, electionTimerLeft: 0.4 });
     cluster.pass(3_000);
@@ -276,14 +276,14 @@ describe("store: the cluster", () => {
     assert.deepEqual(said, ["cluster has had no leader for 1.0 s; writes are waiting"]);
   });
 
-  it("of two leaders, the one of the higher term leads (Raft §5.1)", () => {
+  it("if two nodes claim leadership, the node with the higher term is shown as leader (Raft §5.1)", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.report(["n3"], { role: "leader", currentTerm: 8, votedFor: "n3", leaderId: "n3" });
     assert.equal(cluster.state.report.leader?.id, "n3");
     assert.equal(cluster.state.report.term, 8);
   });
 
-  it("counters that start again after a restart are no negative rate", () => {
+  it("a counter reset after a node restart does not produce a negative write rate", () => {
     const cluster = new SyntheticCluster(["n1"]);
     cluster.report(["n1"], { writesApplied: 1_000 });
     cluster.pass(500);
@@ -296,7 +296,7 @@ describe("store: the cluster", () => {
   });
 });
 
-describe("store: any trace", () => {
+describe("dashboard state: properties of random input sequences", () => {
   const event = fc.record({
     kind: fc.constant("events" as const),
     texts: fc.array(fc.string(), { maxLength: 4 }),
@@ -342,7 +342,7 @@ describe("store: any trace", () => {
     | { readonly kind: "gap"; readonly lost: number }
     | { readonly kind: "wait"; readonly ms: number };
 
-  it("any prefix, a gap and a new state know the same as that state alone", () => {
+  it("a full status after a stream gap gives the same node state regardless of earlier inputs", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (trace) => {
         const cluster = replay(trace);
@@ -356,7 +356,7 @@ describe("store: any trace", () => {
     );
   });
 
-  it("the same inputs give the same state, and none is changed in place", () => {
+  it("replaying the same inputs always gives the same dashboard state", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 20 }), (trace) => {
         const first = replay(trace);
@@ -368,7 +368,7 @@ describe("store: any trace", () => {
     );
   });
 
-  it("feed lines are numbered upwards without a gap", () => {
+  it("the lines of the event feed are numbered consecutively", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (trace) => {
         const numbers = replay(trace).state.feed.map((line: FeedLine) => line.number);
@@ -384,8 +384,8 @@ function knowledge(state: ClusterState): unknown {
   return { links, report: state.report };
 }
 
-describe("store: the empty cluster", () => {
-  it("knows nothing and says nothing", () => {
+describe("dashboard state: a cluster without nodes", () => {
+  it("an empty dashboard has no status and no events after a clock tick", () => {
     const state = reduce(emptyCluster(NOON), { kind: "clock" }, NOON + 10_000);
     assert.equal(hasAnyStatus(state), false);
     assert.deepEqual(state.feed, []);

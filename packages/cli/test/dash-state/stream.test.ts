@@ -4,7 +4,7 @@ import type { NodeStatus } from "@quorate/wire";
 import type { Subscription, SubscriptionHandlers } from "@quorate/client/lib";
 import { openStreams } from "../../src/dash-state/stream.ts";
 
-test("streams: a member that is added while the dashboard is open is watched", () => {
+test("the dashboard subscribes to a member that is added while the dashboard is open", () => {
   const opened = new Map<string, SubscriptionHandlers>();
   const client: Parameters<typeof openStreams>[0] = {
     endpoints: [],

@@ -115,7 +115,7 @@ const OWN_CODE = new RegExp(
   "u",
 );
 
-test("every page keeps its cells and its characters whole: plain, coloured, in ASCII and as SVG", () => {
+test("dashboard pages keep their width and split no grapheme in plain, colour, ASCII and SVG output", () => {
   const widths = [40, 60, 80, 81, 120];
   for (const [at, text] of fc.sample(TEXT, { seed: 64, numRuns: widths.length }).entries()) {
     const columns = widths[at] ?? 0;
@@ -140,7 +140,7 @@ test("every page keeps its cells and its characters whole: plain, coloured, in A
   }
 });
 
-test("text is shortened, wrapped, overwritten and tabulated between its characters", () => {
+test("truncation, wrapping, overwriting and tables respect grapheme boundaries and widths", () => {
   const property = fc.property(TEXT, fc.integer({ min: 2, max: 60 }), (text, size) => {
     const starts = [
       visibleStart(Buffer.from(text), size).replace("…", ""),

@@ -21,9 +21,9 @@ const SIZES = [
   { columns: 118, rows: 30 },
 ] as const;
 
-describe("diagram: golden pictures", () => {
+describe("diagram: golden files", () => {
   for (const [name, scene] of Object.entries(SCENES)) {
-    it(`draws ${name} as it was approved, and the same without colours`, (t) => {
+    it(`the ${name} diagram matches its golden file, with and without colours`, (t) => {
       const pictures = SIZES.map((size) => {
         const plain = diagramLines(scene, size, createPaint("none")) ?? [];
         const painted = diagramLines(scene, size, createPaint("256"));
@@ -57,7 +57,7 @@ it("diagram: a label never takes the place of an arrowhead", () => {
   }
 });
 
-it("diagram: no link of up to five nodes passes behind the text of a third", () => {
+it("diagram: with up to five nodes, no link passes through another node's box", () => {
   for (const count of [3, 4, 5]) {
     for (let columns = 30; columns <= 120; columns += 3) {
       for (let rows = 10; rows <= 40; rows += 3) {
@@ -110,8 +110,8 @@ function assertDrawn(scene: Scene, size: { columns: number; rows: number }): voi
   }
 }
 
-describe("diagram: any scene", () => {
-  it("has exactly the given size, shows every node in a box of its own, and fits into 40x14", () => {
+describe("diagram: layout of arbitrary clusters", () => {
+  it("a random diagram has exactly the requested size and no overlapping boxes, down to 40x14", () => {
     const size = fc.oneof(
       fc.record({ columns: fc.nat(200), rows: fc.nat(55) }),
       fc.record({
@@ -122,7 +122,7 @@ describe("diagram: any scene", () => {
     fc.assert(fc.property(anyScene, size, assertDrawn), { seed: 7, numRuns: sampled(200) });
   });
 
-  it("tells apart names that differ only at their ends, if they must be shortened", () => {
+  it("shortened node names stay distinct if they differ only in their suffixes", () => {
     const { nodes, ...rest } = sceneOf(3);
     const named = nodes.map((node) => ({ ...node, id: `quorate-production-${node.id}` }));
     const lines = diagramLines({ ...rest, nodes: named }, SIZES[0], createPaint("none"));

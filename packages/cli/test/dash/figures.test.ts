@@ -13,7 +13,7 @@ function screenOf(model: ScreenModel): string {
   return stripVTControlCharacters(lines.join("\n"));
 }
 
-test("round trips are shown only for the nodes that the current leader reaches", () => {
+test("dashboard: round-trip times are shown only for the nodes that the current leader reaches", () => {
   const measured = Object.values(SITUATIONS).map((situation) =>
     screenOf(situation().press("4"))
       .match(/n\d(?= .* 0\.4\/0\.4 )/gu)
@@ -22,14 +22,14 @@ test("round trips are shown only for the nodes that the current leader reaches",
   assert.deepEqual(measured, ["n1 n3 n4 n5", undefined, "n3 n5"]);
 });
 
-test("the summary is not behind the last commit among the events", () => {
+test("dashboard: the summary's commit index does not lag behind the latest commit event", () => {
   const { cluster, press } = SITUATIONS.healthy();
   const details = { firstIndex: 1046, lastIndex: 1047 };
   cluster.events("n2", [eventOf(3, "", { kind: "committed", details })]);
   assert.match(screenOf(press()), /committed up to entry 1047/u);
 });
 
-test("the table shows a joining voter as such, and no election timer for a learner", () => {
+test("dashboard: the node table marks a joining voter, and shows no election timer for a learner", () => {
   const { cluster, press } = SITUATIONS.healthy();
   const members = statusOf("n1", cluster.ids).members.map((member) => ({
     ...member,
@@ -40,7 +40,7 @@ test("the table shows a joining voter as such, and no election timer for a learn
   assert.match(screenOf(press()), /n4 .*\+ joining +7 .*\n.*n5 .*◇ learner +7 .*0\.4ms - /u);
 });
 
-test("a node's keys are not read with a client that has seen another node's revision", (t) => {
+test("dashboard: a separate client reads each node's keys, so revisions do not carry over between nodes", (t) => {
   const clients = new LookupClient(() => streamClient(["127.0.0.1:7001"]));
   t.after(() => clients.close());
   const [n1, n2] = SITUATIONS.partitioned().press().view.rows;

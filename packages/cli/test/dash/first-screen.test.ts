@@ -19,7 +19,7 @@ const ENTRIES = ["openSession", "put", "closeSession", "maintain", "noop"].map((
   text: kind,
 }));
 
-test("a write stands out from the bookkeeping around it, which does not push it out of view", () => {
+test("dashboard: a put entry is highlighted and stays visible among dimmed internal entries", () => {
   const { cluster, press } = driven();
   const paint = createPaint("256");
   cluster.input({ kind: "entries", entries: ENTRIES });
@@ -32,7 +32,7 @@ test("a write stands out from the bookkeeping around it, which does not push it 
   }
 });
 
-test("only new and replaced entries are read", () => {
+test("dashboard: fetches only log entries that are new or were overwritten", () => {
   const { cluster } = driven();
   cluster.input({ kind: "entries", entries: ENTRIES });
   const logTail = [
@@ -47,7 +47,7 @@ test("only new and replaced entries are read", () => {
   );
 });
 
-test("graphs come with a load, and go with it", () => {
+test("dashboard: graphs appear under load and disappear when the cluster is idle", () => {
   const { cluster, screen } = SITUATIONS.healthy();
   assert.match(screen(), /Requests\/s[^]*Commit, ms/u);
   cluster.pass(31_000);
@@ -60,7 +60,7 @@ test("graphs come with a load, and go with it", () => {
   assert.doesNotMatch(screen(), /Commit, ms/u);
 });
 
-test("the new leader's victory stays in view, whatever follows it", () => {
+test("dashboard: the latest election win stays visible after many later events", () => {
   const { cluster, press } = afterFailover();
   cluster.events("n4", [eventOf(2, "won", { kind: "electionWon", term: 8 })]);
   for (let at = 3; at < 30; at += 1) {

@@ -221,14 +221,14 @@ function assertFits(lines: readonly string[], columns: number, rows: number): vo
 const PAGES = ["compare", "events", "speed", "editor", "node", "log", "keys"];
 const COLOURED: DrawingStyle = { colours: "256", ascii: false };
 
-describe("frame: golden pictures, as a terminal emulator shows them", () => {
+describe("dashboard screens: golden files, rendered by a terminal emulator", () => {
   const cases = Object.entries(STATES).flatMap(([name, model]) => [
     { name, model, style: COLOURED },
     ...(name === "down" ? [{ name: "ascii", model, style: { ...COLOURED, ascii: true } }] : []),
     ...(name === "two-leaders" ? [{ name: "no-color", model, style: PLAIN }] : []),
   ]);
   for (const { name, model: make, style } of cases) {
-    it(`draws ${name} on every size as it was approved`, async (t) => {
+    it(`the ${name} screen matches its golden file at every terminal size`, async (t) => {
       const model = make();
       const pictures = [];
       for (const [columns, rows] of SIZES) {
@@ -248,9 +248,9 @@ describe("frame: golden pictures, as a terminal emulator shows them", () => {
   }
 });
 
-describe("frame: every style says the same", () => {
+describe("dashboard screens: colour, plain and ASCII output show the same content", () => {
   for (const [name, make] of Object.entries(STATES)) {
-    it(`${name}: colours add nothing that words do not say`, () => {
+    it(`the ${name} screen has the same text with and without colours`, () => {
       const model = make();
       for (const [columns, rows] of SIZES) {
         const size = { columns, rows };
@@ -262,7 +262,7 @@ describe("frame: every style says the same", () => {
       }
     });
 
-    it(`${name}: ASCII keeps every column`, () => {
+    it(`the ${name} screen has the same line widths in ASCII mode`, () => {
       const model = make();
       for (const [columns, rows] of SIZES) {
         const plain = frameLines(model, { columns, rows }, PLAIN);
@@ -280,7 +280,7 @@ describe("frame: every style says the same", () => {
     }
   });
 
-  it("ASCII tells the conditions apart that glyphs tell apart", () => {
+  it("ASCII mode shows a distinct symbol and label pair for each node state", () => {
     const style: DrawingStyle = { colours: "none", ascii: true };
     const glyphs = new Set<string>();
     for (const name of ["healthy", "election", "down", "paused", "two-leaders"]) {
@@ -306,8 +306,8 @@ describe("frame: every style says the same", () => {
   });
 });
 
-describe("frame: any size", () => {
-  it("fits from 1x1 to 200x60", () => {
+describe("dashboard screens: terminal sizes and untrusted text", () => {
+  it("every dashboard screen fits terminals from 1x1 to 200x60", () => {
     // Each state begins at other sizes, so that together they meet more of them.
     for (const [at, make] of Object.values(STATES).entries()) {
       const model = make();
@@ -319,7 +319,7 @@ describe("frame: any size", () => {
     }
   });
 
-  it("more nodes than rows: the leader and the selected stay in sight", () => {
+  it("the leader and the selected node stay visible when there are more nodes than rows", () => {
     const ids = Array.from({ length: 9 }, (_, at) => `n${at + 1}`);
     const cluster = SyntheticCluster.healthy(ids);
     const model = modelOf(cluster);
@@ -331,7 +331,7 @@ describe("frame: any size", () => {
     assert.ok(!lines.some((line) => line.includes(" n1 ")));
   });
 
-  it("what a node or a user sends cannot move the cursor", () => {
+  it("control characters in events and messages do not reach the terminal", () => {
     const cluster = SyntheticCluster.healthy(["n1", "n2"]);
     cluster.events("n1", [eventOf(1, "evil \u001B[2J\u009B31m\u202Etext\r\n")]);
     const text = "wrote \u001B]0;title\u0007";
@@ -341,7 +341,7 @@ describe("frame: any size", () => {
     assert.doesNotMatch(lines.join(""), /[\p{Cc}\p{Cf}]/u);
   });
 
-  it("nor can an address, or why nobody answers there", () => {
+  it("control characters in addresses and connection errors do not reach the terminal", () => {
     const wild = "\u001B[2J";
     const cluster = new SyntheticCluster([]);
     const address = `a${wild}:7001`;

@@ -28,27 +28,27 @@ function viewOf(ids: readonly string[], stopped: readonly string[] = []) {
 }
 
 describe("keymap", () => {
-  it("gives no key two meanings in one mode", () => {
+  it("no keyboard key is bound twice in the same dashboard mode", () => {
     for (const bindings of Object.values(KEYMAP)) {
       const keys = bindings.flatMap((binding) => binding.keys);
       assert.equal(new Set(keys).size, keys.length);
     }
   });
 
-  it("lets Ctrl-C end or cancel in every mode: nobody is ever trapped", () => {
+  it("Ctrl-C quits or cancels in every dashboard mode", () => {
     for (const mode of Object.keys(KEYMAP) as Mode[]) {
       assert.ok(["quit", "cancel"].includes(bindingOf(mode, "ctrl+c")?.action ?? ""), mode);
     }
   });
 
-  it("explains every key of the overview on the help page", () => {
+  it("the help page explains every key binding of the overview", () => {
     const text = helpLines({ columns: 100, rows: 60 }, createPaint("none")).join("\n");
     for (const { help } of KEYMAP.browse) {
       assert.ok(text.includes(help), help);
     }
   });
 
-  it("says yes only with y", () => {
+  it("only the y key accepts a confirmation prompt", () => {
     const yes = KEYMAP.confirm.filter(({ action }) => action === "confirm");
     assert.deepEqual(
       yes.flatMap(({ keys }) => keys),
@@ -57,8 +57,8 @@ describe("keymap", () => {
   });
 });
 
-describe("actions: what a key will do", () => {
-  it("tells what is left when a node is gone", () => {
+describe("dashboard actions triggered by key presses", () => {
+  it("effectOfLosing reports the nodes and the failure tolerance that remain without a node", () => {
     const effects = (ids: readonly string[], stopped: readonly string[]) => {
       const view = viewOf(ids, stopped);
       const row = view.rows[0];
@@ -72,14 +72,14 @@ describe("actions: what a key will do", () => {
     assert.equal(effects(five, ["n1"]), "leaves 4/5 up: 1 more loss is safe");
   });
 
-  it("starts a stopped node at once, and asks before it restarts a running one", () => {
+  it("the dashboard starts a stopped node at once, but asks before restarting a running node", () => {
     const view = viewOf(["n1", "n2", "n3"], ["n3"]);
     const plan = (at: number) => planFault("startOrRestart", view.rows[at] ?? null, view, FREE);
     assert.deepEqual(plan(2), { kind: "run", task: { kind: "start", nodeId: "n3" } });
     assert.equal(plan(0).kind, "ask");
   });
 
-  it("kills nothing that is stopped, frozen, read-only or elsewhere, and says why", () => {
+  it("kill is refused with a reason for a stopped or remote node, or a frozen or read-only dashboard", () => {
     const view = viewOf(["n1", "n2", "n3"], ["n3"]);
     const [running = null, , stopped = null] = view.rows;
     const why = (changes: Partial<typeof FREE>) =>
@@ -92,7 +92,7 @@ describe("actions: what a key will do", () => {
     assert.equal(why({}), null);
   });
 
-  it("a write ends its key at the first =", () => {
+  it("parseAssignment splits key and value at the first =", () => {
     assert.deepEqual(parseAssignment("a=b=c"), { key: "a", value: "b=c" });
     assert.deepEqual(parseAssignment(" a = b"), { key: "a", value: " b" });
     assert.deepEqual(parseAssignment("a="), { key: "a", value: "" });

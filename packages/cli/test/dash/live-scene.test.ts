@@ -18,8 +18,8 @@ function partition(cluster: SyntheticCluster): void {
   for (const id of FIVE) cluster.report([id], { faults: rulesAt(id, CUTS) });
 }
 
-describe("the live scene", () => {
-  it("shows only the traffic that the receiver counted, and no messages", () => {
+describe("the dashboard's live cluster diagram", () => {
+  it("the diagram shows only the message rates measured by receivers, and no individual messages", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const peers = statusOf("n1", FIVE).peers.map((peer) => ({
       ...peer,
@@ -41,7 +41,7 @@ describe("the live scene", () => {
     assert.deepEqual([messages, sides], [[], []]);
   });
 
-  it("shows a leader in a minority as deposed once the majority has elected another", () => {
+  it("the diagram shows a minority's leader as deposed once the majority elects a new leader", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     partition(cluster);
     assert.equal(sceneIn(cluster).nodes[1]?.role, "leader");
@@ -59,7 +59,7 @@ describe("the live scene", () => {
     assert.equal(cluster.view().rows[1]?.condition, "staleLeader");
   });
 
-  it("keeps dead nodes on their sides, and does not count them towards a quorum", () => {
+  it("the diagram keeps dead nodes on their side of a partition, without counting them for a quorum", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     partition(cluster);
     for (const id of ["n1", "n5"]) cluster.refuse(id);
@@ -74,7 +74,7 @@ describe("the live scene", () => {
     assert.deepEqual([nodes[0]?.role, nodes[0]?.electionTimer], ["down", null]);
   });
 
-  it("adds up the faults at both ends of a link, for each direction", () => {
+  it("the diagram combines the delay and loss injected at both ends of a link, per direction", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const weak: Omit<LinkFault, "peer" | "direction"> = { dropRate: 0.5, delayMs: 20 };
     cluster.report(["n1"], { faults: [{ ...weak, peer: "n2", direction: "to" }] });
@@ -90,7 +90,7 @@ describe("the live scene", () => {
     );
   });
 
-  it("names a candidate's voters of its term, but only counts pre-votes", () => {
+  it("the diagram names a candidate's voters in its term, but shows only a count for pre-votes", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const campaign = { currentTerm: 8, votedFor: "n3", leaderId: null } as const;
     cluster.report(["n3"], { ...campaign, role: "candidate", votesGranted: 2 });
@@ -102,7 +102,7 @@ describe("the live scene", () => {
     assert.deepEqual(nodes[0]?.votes, { from: ["n1"], needed: 3, granted: 2 });
   });
 
-  it("needs both majorities of a joint configuration for a quorum (§6)", () => {
+  it("the diagram shows a quorum in a joint configuration only with both majorities (§6)", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const roles: readonly Partial<MemberStatus>[] = [
       { role: "leaving" },

@@ -90,7 +90,7 @@ class Watched {
   }
 }
 
-test("live view: an election goes from the timers to the counted votes", async () => {
+test("live view: shows an election's timers, vote requests, replies and final tally in order", async () => {
   const watched = new Watched(1);
   const waiting = await watched.pass(3000);
   const seconds = watched.real.running.map((id) =>
@@ -110,7 +110,7 @@ test("live view: an election goes from the timers to the counted votes", async (
   );
 });
 
-test("live view: an entry goes from the client to a majority, and is applied", async () => {
+test("live view: shows a write being replicated, committed and applied, step by step", async () => {
   const watched = await Watched.led();
   watched.put("n1", "1");
   const steps = [];
@@ -132,7 +132,7 @@ test("live view: an entry goes from the client to a majority, and is applied", a
   ]);
 });
 
-test("live view: at 80x24, five nodes are a ring, which gives way to the logs once for a write", async () => {
+test("live view: at 80x24, switches from the node diagram to the logs during a write, and back once", async () => {
   const watched = new Watched(1);
   let pictures = "";
   for (let frame = 0; frame < 28; frame++) {
@@ -149,7 +149,7 @@ test("live view: at 80x24, five nodes are a ring, which gives way to the logs on
   assert.match(pictures, /^(?:╭ n3){8}(?:Logs){12,}(?:╭ n3)+$/u);
 });
 
-test("live view: the tour's three things to try end as it promises", async () => {
+test("live view: the tour's three exercises lead to a commit, a split vote and a refused candidate", async () => {
   const watched = await Watched.led();
   watched.kill("n2");
   watched.put("n1", "1");
@@ -179,7 +179,7 @@ test("live view: the tour's three things to try end as it promises", async () =>
   );
 });
 
-test("live view: without the leader's heartbeats, the timers run down", async () => {
+test("live view: after the leader is killed, the caption says that no leader sends heartbeats", async () => {
   const watched = await Watched.led();
   watched.kill("n1");
   assert.match((await watched.pass(1000)).sentence, /^No leader sends heartbeats/u);
@@ -196,7 +196,7 @@ test("live view: a deposed leader's write is never shown as committed", async ()
   assert.doesNotMatch(JSON.stringify(nodes), /x=1/u);
 });
 
-test("live view: a split brain has two leaders, and the old one's write and read get nowhere", async () => {
+test("live view: shows two leaders in a partition, and the old leader's write and read as blocked", async () => {
   const watched = await Watched.led();
   const { real } = watched;
   real.cluster.isolate("n1");
@@ -216,7 +216,7 @@ test("live view: a split brain has two leaders, and the old one's write and read
   assert.match((await watched.pass(250)).sentence, /^n1 holds a read.* 1 of the 3 confirmations/u);
 });
 
-test("live view: a message that is dropped is not seen to arrive, and is not counted", async () => {
+test("live view: a dropped reply is never drawn as delivered or counted towards the majority", async () => {
   const watched = await Watched.led();
   watched.real.drops = ({ type }) => type === "AppendEntriesReply";
   watched.put("n1", "1");
@@ -241,7 +241,7 @@ test("live view: a node whose trace cannot be read is drawn from its status, wit
   assert.deepEqual([role, term, workings?.log.map((entry) => entry.term)], ["follower", 2, [1, 2]]);
 });
 
-test("live view: a client's read is told, but not one that a node makes for itself", async () => {
+test("live view: shows a client's read, but not a node's internal read", async () => {
   const watched = await Watched.led();
   watched.real.cluster.readAnswered = () => undefined;
   const readAt = async (id: NodeId, isForClient: boolean): Promise<string> => {
@@ -260,7 +260,7 @@ test("live view: a client's read is told, but not one that a node makes for itse
   );
 });
 
-test("live view: in random runs, every arrow was sent, and every screen fits", async () => {
+test("live view: in random runs, every arrow matches a real message, and every screen fits the terminal", async () => {
   for (const seed of [2, 3]) {
     const watched = await Watched.led(seed);
     const { real } = watched;
@@ -285,7 +285,7 @@ test("live view: in random runs, every arrow was sent, and every screen fits", a
   }
 });
 
-test("live view: an ordinary cluster gets no requests and no extra frames", () => {
+test("live view: without --slow, the dashboard requests no traces and draws no animation frames", () => {
   const asked: string[] = [];
   const traces = new LiveTraces(
     (address) => assert.fail(String(asked.push(address))),
@@ -299,7 +299,7 @@ test("live view: an ordinary cluster gets no requests and no extra frames", () =
   assert.deepEqual([asked, press().moment], [[], null]);
 });
 
-test("live view: o makes the selected node time out", () => {
+test("live view: pressing o expires the selected node's election timer", () => {
   const expired: string[] = [];
   const { cluster, press } = driven({
     expireTimer: (address) => Promise.resolve(void expired.push(address)),

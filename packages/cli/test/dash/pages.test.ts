@@ -8,7 +8,7 @@ import { mouseTargets } from "../../src/dash/controls/mouse.ts";
 import { afterFailover, busySecond, driven } from "./driven.ts";
 import { eventOf } from "./synthetic.ts";
 
-test("rewind: steps and elections lead back and forth, while the cluster goes on", () => {
+test("dashboard rewind: moves back and forward by step or by election while the cluster keeps changing", () => {
   const { press, cluster } = afterFailover();
   const leaderAfter = (...keys: string[]) => press(...keys).view.report.leader?.id ?? null;
   assert.deepEqual(
@@ -22,7 +22,7 @@ test("rewind: steps and elections lead back and forth, while the cluster goes on
   );
 });
 
-test("events: a scrolled page stays, and filters keep or hide", () => {
+test("dashboard events page: keeps its scroll position as events arrive, and applies filters", () => {
   const { press, cluster, screen, dashboard } = driven();
   cluster.events("n1", [eventOf(1, "first"), eventOf(2, "second")]);
   press("3", "up");
@@ -33,7 +33,7 @@ test("events: a scrolled page stays, and filters keep or hide", () => {
   assert.match(screen(), /1 of 4.*\n.*second +│\n│ +│/u);
 });
 
-test("no key runs a command before it has said the effect, nor read-only, nor in the past", async () => {
+test("dashboard: a command shows its effect before it runs, and is refused when read-only or frozen", async () => {
   const { press, commands, screen, dashboard } = driven();
   const steps = [
     [["t"], /make n1 the leader\? its log is up to date/u, "y", "move-leader -- n1"],
@@ -64,7 +64,7 @@ test("no key runs a command before it has said the effect, nor read-only, nor in
   }
 });
 
-test("effects count only nodes that can vote, and promise no change without a quorum", () => {
+test("dashboard: previews count only usable voters, and a member removal without a quorum is refused", () => {
   const { press, cluster, screen, commands } = driven();
   cluster.report(["n4", "n5"], { storageState: "full" });
   press("d");
@@ -77,7 +77,7 @@ test("effects count only nodes that can vote, and promise no change without a qu
   assert.deepEqual(commands, []);
 });
 
-test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
+test("dashboard: mouse clicks select nodes, tabs and key hints, and the wheel scrolls", () => {
   const screen = driven().lines();
   const clickOn = (text: string) => {
     const row = screen.findIndex((line) => line.includes(text));
@@ -96,7 +96,7 @@ test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
   ]);
 });
 
-test("memory stops growing once the buffers are full, and an early event stays", () => {
+test("dashboard: memory stays bounded under load, and commit events do not evict other events", () => {
   const { cluster, press } = driven();
   const past = new Past(50);
   cluster.events("n1", [eventOf(1, "the one that matters")]);

@@ -29,8 +29,8 @@ function shownAt(svg: string, percent: number | null): string[] {
   return textsIn(visible.join(""));
 }
 
-describe("a picture of a screen", () => {
-  it("draws lines, blocks and braille as paths, so that no font can misplace them", () => {
+describe("SVG export of a terminal screen", () => {
+  it("SVG export draws box, block and braille characters as font-independent paths", () => {
     const svg = svgOf(["╭──╮ ▄█", "│n1│⠉⢀ x", "╚══╝"], 10, "title");
     assert.deepEqual(textsIn(svg), ["n1", "x"]);
     // The top edge is two cells long, and starts one cell from the margin.
@@ -39,13 +39,13 @@ describe("a picture of a screen", () => {
     assert.match(svg, /d="M44 28h5m7 12h1"/u);
   });
 
-  it("places text after a wide character by its cells", () => {
+  it("SVG export positions text after double-width characters by terminal column", () => {
     const svg = svgOf([`日本${paint.tone("bad", "down")}`], 10, "title");
     assert.match(svg, /<text x="42" y="22" textLength="32">down/u);
   });
 });
 
-describe("an animated picture", () => {
+describe("animated SVG export", () => {
   const frames: readonly Frame[] = [
     { lines: ["header", "one  again"], durationMs: 1000 },
     { lines: ["header", paint.term(7, "two", "solid")], durationMs: 3000 },
@@ -53,7 +53,7 @@ describe("an animated picture", () => {
   ];
   const svg = animatedSvgOf(frames, 1, 20, "title");
 
-  it("shows each frame for its duration, and nothing of the others", () => {
+  it("an animated SVG shows one frame at a time, each for its duration", () => {
     assert.match(svg, /animation:5000ms step-end infinite/u);
     assert.deepEqual(
       [0, 19, 20, 79, 80, 99].map((percent) => shownAt(svg, percent).join(" ")),
@@ -68,12 +68,12 @@ describe("an animated picture", () => {
     );
   });
 
-  it("shows the still frame if the reader prefers reduced motion", () => {
+  it("an animated SVG shows the still frame if the reader prefers reduced motion", () => {
     assert.match(svg, /prefers-reduced-motion:reduce\)\{svg>g\{animation:none!important/u);
     assert.deepEqual(shownAt(svg, null), ["header", "two"]);
   });
 
-  it("refers to a line that has scrolled, instead of storing it again", () => {
+  it("an animated SVG references a scrolled line instead of storing it again", () => {
     const line = "n2 asks n3 for its vote";
     const scrolled = [
       ["", line],
@@ -87,7 +87,7 @@ describe("an animated picture", () => {
     );
   });
 
-  it("stores text once, however many frames show it", () => {
+  it("an animated SVG stores text once, however many frames show the text", () => {
     assert.deepEqual(textsIn(svg), ["&#60;3&#62;", "again", "header", "one", "two"]);
   });
 });

@@ -19,12 +19,12 @@ function leaderLines(follower: Partial<NodeStatus>): string[] {
   ].map((lines) => lines.find((line) => /^\W+n2 /u.test(line)) ?? "");
 }
 
-test("reported logs: a leader has the entries of its term that a follower reported first", () => {
+test("dashboard: the leader's log includes current-term entries that so far only a follower has reported", () => {
   const lines = leaderLines({ commitIndex: 1048, logTail: [{ term: 7, count: 19 }] });
   for (const line of lines) assert.match(line, /│7┃7│7│ /u);
 });
 
-test("reported logs: a leader does lack a follower's surplus entries of an earlier term", () => {
+test("dashboard: the leader's log does not include a follower's extra entries from an earlier term", () => {
   const lines = leaderLines({
     commitIndex: 1000,
     lastLogTerm: 6,
@@ -33,7 +33,7 @@ test("reported logs: a leader does lack a follower's surplus entries of an earli
   for (const line of lines) assert.match(line, /┃7 │7 │ {9}/u);
 });
 
-test("a leader's figures include what its followers prove, but not another leader's commits", () => {
+test("dashboard: a follower's newer status advances the leader's indexes, but only within the leader's term", () => {
   const figuresWith = (follower: Partial<NodeStatus>, leader: Partial<NodeStatus> = {}) => {
     const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
     cluster.report(cluster.ids, leader);

@@ -116,7 +116,7 @@ async function start(test: TestContext, setting: Setting = {}): Promise<Started>
 }
 
 describe("dash: on a terminal", () => {
-  it("finds every member from one address, and shows the leader", async (t) => {
+  it("the dashboard discovers every member from one address, and shows the leader", async (t) => {
     const { terminal } = await start(t);
     await terminal.shows(/HEALTHY {2}3\/3 up/u);
     await terminal.shows(/n2 +★ LEADER/u);
@@ -124,7 +124,7 @@ describe("dash: on a terminal", () => {
     assert.equal(terminal.lines().length, 24);
   });
 
-  it("q restores the screen and the cursor, says how to stop the nodes, and exits 0", async (t) => {
+  it("pressing q restores the screen and the cursor, says how to stop the nodes, and exits 0", async (t) => {
     const { terminal, ended } = await start(t);
     await terminal.shows(/LEADER/u);
     assert.equal(terminal.isCursorShown, false);
@@ -135,14 +135,14 @@ describe("dash: on a terminal", () => {
     assert.equal(terminal.isCursorShown, true);
   });
 
-  it("Ctrl-C leaves too", async (t) => {
+  it("Ctrl-C quits the dashboard with exit code 0", async (t) => {
     const { terminal, ended } = await start(t);
     await terminal.shows(/LEADER/u);
     terminal.press("\u0003");
     assert.equal(await ended, 0);
   });
 
-  it("what is thrown while drawing restores the screen, is told, and exits 1", async (t) => {
+  it("after an exception while drawing, the dashboard restores the screen, prints the error and exits 1", async (t) => {
     const onFrame = (frame: number) => {
       if (frame > 3) throw new Error("a fault of this test");
     };
@@ -155,7 +155,7 @@ describe("dash: on a terminal", () => {
     assert.match(terminal.errors, /a fault of this test/u);
   });
 
-  it("SIGTERM restores the screen and is exit code 143", async (t) => {
+  it("on SIGTERM, the dashboard restores the screen and exits 143", async (t) => {
     const { terminal, ended } = await start(t);
     await terminal.shows(/LEADER/u);
     process.kill(process.pid, "SIGTERM");
@@ -169,7 +169,7 @@ describe("dash: on a terminal", () => {
     ["SIGTSTP", process.pid],
     ["Ctrl-Z", 0],
   ] as const) {
-    it(`${how} restores the terminal before it stops, and repaints afterwards`, async (t) => {
+    it(`on ${how}, the dashboard restores the terminal before it suspends, and repaints on resuming`, async (t) => {
       const { terminal } = await start(t, { options: { mouse: true } });
       await terminal.shows(/3\/3 up/u);
       const modes = () => [terminal.isAlternate, terminal.hasMouse, !terminal.isCursorShown];
@@ -188,7 +188,7 @@ describe("dash: on a terminal", () => {
     });
   }
 
-  it("SIGCONT repaints what the shell wrote over", async (t) => {
+  it("on SIGCONT, the dashboard repaints over the shell's output", async (t) => {
     const { terminal } = await start(t);
     await terminal.shows(/3\/3 up/u);
     terminal.stdout.write("\u001B[2J$ fg");
@@ -198,7 +198,7 @@ describe("dash: on a terminal", () => {
     assert.doesNotMatch(terminal.text(), /\$ fg/u);
   });
 
-  it("deltas, events and gaps appear as they come", async (t) => {
+  it("the dashboard shows status changes, events and dropped-event notices as they arrive", async (t) => {
     const { terminal, nodes } = await start(t);
     await terminal.shows(/LEADER/u);
     nodes[0]?.change({ commitIndex: 77_777 });
@@ -209,7 +209,7 @@ describe("dash: on a terminal", () => {
     await terminal.shows(/△ n1 {2}dropped 3 events before the dashboard could read them/u);
   });
 
-  it("a node that is gone is down, and comes back resumed after its last event", async (t) => {
+  it("a stopped node is shown as down, and its event stream resumes from the last event when it returns", async (t) => {
     const { terminal, nodes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     const node = nodes[2];
@@ -225,7 +225,7 @@ describe("dash: on a terminal", () => {
     assert.deepEqual(node.subscriptions.at(-1)?.resume, { bootId, sequence: 41 });
   });
 
-  it("a node that stops ticking is silent, not down", async (t) => {
+  it("a connected node that stops sending keepalives is shown as silent, not down", async (t) => {
     const { terminal, nodes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     const [, , node] = nodes;
@@ -235,7 +235,7 @@ describe("dash: on a terminal", () => {
     await terminal.shows(/n1 +● follower/u);
   });
 
-  it("redraws at every size", async (t) => {
+  it("the dashboard redraws when the terminal is resized", async (t) => {
     const { terminal } = await start(t);
     await terminal.shows(/LEADER/u);
     terminal.resize(40, 8);
@@ -248,8 +248,8 @@ describe("dash: on a terminal", () => {
   });
 });
 
-describe("dash: keys", () => {
-  it("x asks, tells the effect, and kills only after y", async (t) => {
+describe("dash: key bindings", () => {
+  it("pressing x shows the effect of killing the selected node, and kills it only after y", async (t) => {
     const { terminal, processes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     terminal.press("jj");
@@ -268,7 +268,7 @@ describe("dash: keys", () => {
     assert.deepEqual(processes.calls, ["kill n3", "start n3"]);
   });
 
-  it("X takes the leader, whatever is selected", async (t) => {
+  it("pressing X kills the leader, regardless of the selected node", async (t) => {
     const { terminal, processes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     terminal.press("X");
@@ -278,7 +278,7 @@ describe("dash: keys", () => {
     assert.deepEqual(processes.calls, ["kill n2"]);
   });
 
-  it("a refusal of the local cluster is told, not thrown", async (t) => {
+  it("the dashboard shows an error message if pausing a local node is refused", async (t) => {
     const { terminal, processes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     terminal.press("py");
@@ -286,7 +286,7 @@ describe("dash: keys", () => {
     assert.deepEqual(processes.calls, ["pause n1"]);
   });
 
-  it("w writes a key and tells its revision", async (t) => {
+  it("pressing w writes a key and shows its revision", async (t) => {
     const { terminal, nodes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     terminal.press("w");
@@ -297,7 +297,7 @@ describe("dash: keys", () => {
     assert.deepEqual(puts, [{ key: "greeting", value: "hello wörld=!" }]);
   });
 
-  it("space freezes the picture and switches off what changes things", async (t) => {
+  it("pressing space freezes the screen and disables actions that change the cluster", async (t) => {
     const { terminal, nodes, processes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     terminal.press(" ");
@@ -311,7 +311,7 @@ describe("dash: keys", () => {
     assert.deepEqual(processes.calls, []);
   });
 
-  it("read-only: every key that changes something is off", async (t) => {
+  it("a read-only dashboard refuses to kill nodes or write keys", async (t) => {
     const { terminal, nodes, processes } = await start(t, { options: { readOnly: true } });
     await terminal.shows(/\(x kill\)[^]*\(w write\)/u);
     terminal.press("xyw");
@@ -323,14 +323,14 @@ describe("dash: keys", () => {
     );
   });
 
-  it("nodes that were not started here cannot be killed, and why is told", async (t) => {
+  it("the dashboard explains why it cannot kill a node that was not started on this machine", async (t) => {
     const { terminal } = await start(t, { options: { localActions: null } });
     await terminal.shows(/3\/3 up[^]*\(x kill\)/u);
     terminal.press("x");
     await terminal.shows(/n1 was not started on this machine by quorate up/u);
   });
 
-  it("? explains the keys, from the table that dispatches them", async (t) => {
+  it("pressing ? shows the key bindings, and Escape closes the help", async (t) => {
     const { terminal } = await start(t);
     await terminal.shows(/3\/3 up/u);
     terminal.press("?");
@@ -341,7 +341,7 @@ describe("dash: keys", () => {
 });
 
 describe("dash: without a terminal", () => {
-  it("prints lines and one note, ends at SIGTERM", async (t) => {
+  it("without a terminal, the dashboard prints events as lines until SIGTERM", async (t) => {
     const { terminal, nodes, ended } = await start(t, { isTTY: false, size: [120, 24] });
     await terminal.shows(/cluster leader n2, term 7, 3\/3 up/u);
     await nodes[2]?.close();
@@ -352,7 +352,7 @@ describe("dash: without a terminal", () => {
     assert.equal(terminal.errors, "note: the output is not a terminal: printing events as lines\n");
   });
 
-  it("a terminal that cannot move its cursor gets lines", async (t) => {
+  it("with TERM=dumb, the dashboard prints plain lines", async (t) => {
     const { terminal, ended } = await start(t, { options: { env: { TERM: "dumb" } } });
     await terminal.shows(/cluster leader n2, term 7, 3\/3 up/u);
     assert.equal(terminal.isAlternate, false);
@@ -360,7 +360,7 @@ describe("dash: without a terminal", () => {
     assert.equal(await ended, 0);
   });
 
-  it("--once prints one frame at COLUMNS and exits 0", async (t) => {
+  it("dash --once prints one frame at the width in COLUMNS and exits 0", async (t) => {
     const options = { once: true, env: { COLUMNS: "100" } };
     const { terminal, ended } = await start(t, { isTTY: false, size: [100, 40], options });
     assert.equal(await ended, 0);
@@ -374,7 +374,7 @@ describe("dash: without a terminal", () => {
     [{ LC_CTYPE: "zh_CN.GBK" }, "x"],
     [{ LC_ALL: "", LANG: "zh_CN.utf8" }, "✗"],
   ] as const) {
-    it(`the locale ${JSON.stringify(env)} gets ${sign}`, async (t) => {
+    it(`with the locale ${JSON.stringify(env)}, a down node is marked with ${sign}`, async (t) => {
       const { terminal, ended } = await start(t, {
         options: { once: true, env },
         prepare: (nodes) => nodes[2]?.close(),
@@ -384,7 +384,7 @@ describe("dash: without a terminal", () => {
     });
   }
 
-  it("--once shows what happened before, in its order", async (t) => {
+  it("dash --once shows past events in time order", async (t) => {
     // oxlint-disable-next-line no-restricted-properties -- The dashboard hides old events.
     const startedMs = Date.now() - 60_000;
     const { terminal, ended } = await start(t, {
@@ -402,7 +402,7 @@ describe("dash: without a terminal", () => {
     await terminal.shows(/n3 {2}started[^]*n2 {2}started[^]*n1 {2}started/u);
   });
 
-  it("--once exits 0 with nodes down, and shows them", async (t) => {
+  it("dash --once shows a node that is down, and still exits 0", async (t) => {
     const { terminal, ended } = await start(t, {
       isTTY: false,
       size: [80, 40],
@@ -414,7 +414,7 @@ describe("dash: without a terminal", () => {
     await terminal.shows(/△ DEGRADED {2}2\/3 up/u);
   });
 
-  it("--once exits 4 when no node answers, and shows what was tried", async (t) => {
+  it("dash --once exits 4 when no node replies, and lists the addresses that it tried", async (t) => {
     const { terminal, ended } = await start(t, {
       isTTY: false,
       size: [80, 40],

@@ -144,7 +144,7 @@ const PAGES = {
 };
 
 for (const [name, scene] of Object.entries(PAGES)) {
-  test(`scene page: ${name} is drawn as approved, at both sizes and in ASCII`, (t) => {
+  test(`live view: the ${name} page matches its golden file at two sizes and in ASCII`, (t) => {
     const ascii = draw(scene, LARGE).map(toAscii);
     assert.doesNotMatch(ascii.join(""), /\?/u);
     const lines = [...draw(scene), ...draw(scene, LARGE), ...draw(scene).map(toAscii)];
@@ -155,7 +155,7 @@ for (const [name, scene] of Object.entries(PAGES)) {
   });
 }
 
-test("log grid: entries that differ from the leader's are conflicts, and only while it leads", () => {
+test("log grid: entries that differ from the leader's are marked as conflicts only while the leader is up", () => {
   const logs = [holding([11, 112], 1), holding([11, 12, 12], 1)] as const;
   const led = moving([{ ...logs[0], term: 112 }, logs[1]]);
   assert.match(rowOf(led, "n2"), /│ 11 ┃ 12! │ 12!│/u);
@@ -163,7 +163,7 @@ test("log grid: entries that differ from the leader's are conflicts, and only wh
   assert.doesNotMatch(draw(moving([{ ...logs[0], role: "down" }, logs[1]])).join(""), /!/u);
 });
 
-test("log grid: a write stays in sight behind more bookkeeping than fits", () => {
+test("log grid: a client write stays visible when followed by more internal entries than fit", () => {
   const log = [...START, ...Array.from({ length: 35 }, () => ({ term: 7 }))];
   assert.match(rowOf(moving([holding(log, 39)]), "n1"), /6 x=1✓│…│7/u);
 });
@@ -177,7 +177,7 @@ test("log grid: only an applied write has a check mark", () => {
   assert.deepEqual(cells, ["x=1✓", "x=1 skipped", "x=1 refused", "x=1", "(x=1)"]);
 });
 
-test("lanes: a request moves towards its receiver, and two like requests name both senders", () => {
+test("log grid: a request's arrow moves towards its receiver, and identical requests list both senders", () => {
   const [early = "", late = ""] = [0.1, 0.9].map((progress) => {
     const messages = ["n1", "n2"].map((id) => request(id, "n3", "RequestVote", progress));
     return rowOf(
@@ -189,18 +189,18 @@ test("lanes: a request moves towards its receiver, and two like requests name bo
   assert.ok(late.indexOf("◄") < early.indexOf("◄"));
 });
 
-test("scene page: at 60 columns, words give way before indexes and digits", () => {
+test("live view: at 60 columns, words are dropped before log indexes and other numbers", () => {
   const scene = { ...PAGES["figure-7"], messages: [request("n1", "n2", "entries 10-11")] };
   const screen = draw(scene, { columns: 60, rows: 13 }).join("\n");
   assert.match(screen, /4 +5 +6 +7 +8 +9 +10 +11 +12/u);
   assert.match(screen, /◄.*10-11/u);
 });
 
-test("scene page: three nodes have both the ring and the logs in a story at 80x24", () => {
+test("live view: a three-node cluster shows both the diagram and the logs at 80x24", () => {
   assert.match(draw(PAGES["far-behind"], { columns: 80, rows: 18 }).join(), /╭ n3.*Logs/u);
 });
 
-test("scene header: a leader that is cut off is still named, and a dead one is not", () => {
+test("live view: the header names an isolated leader, but not a dead leader", () => {
   const sides = [
     { nodes: ["n1"], hasQuorum: false },
     { nodes: ["n2", "n3"], hasQuorum: true },
@@ -212,7 +212,7 @@ test("scene header: a leader that is cut off is still named, and a dead one is n
   );
 });
 
-test("scene page: any scene fits any screen, with its sentence", () => {
+test("live view: random cluster states fit random screen sizes, with the caption visible", () => {
   const sizes = fc.record({
     columns: fc.integer({ min: 60, max: 160 }),
     rows: fc.integer({ min: 6, max: 50 }),

@@ -45,14 +45,14 @@ function picturesOf(model: ScreenModel): (readonly string[])[] {
   return [...pictures, draw(model, SIZES[1], true)];
 }
 
-describe("screens: replays", () => {
+describe("dashboard screens: replays of elections and writes", () => {
   const replays = [
     ["slow-motion", ELECTION, 5, { mode: "slow" }],
     ["slow-motion-write", WRITE, 3, { mode: "slow" }],
     ["sequence", ELECTION, 3, { page: "sequence" }],
   ] as const;
   for (const [name, episode, step, ui] of replays) {
-    it(`${name} is drawn as it was approved`, (t) => {
+    it(`the ${name} replay screen matches its golden file`, (t) => {
       const model = afterFailover().press();
       const playback = { ...startPlayback(episode), step, elapsed: 0.45 };
       const pictures = picturesOf({ ...model, ui: { ...model.ui, ...ui, playback } });
@@ -61,15 +61,15 @@ describe("screens: replays", () => {
   }
 });
 
-describe("screens: a cluster under load", () => {
+describe("dashboard screens: a cluster under load", () => {
   for (const [name, situation] of Object.entries(SITUATIONS)) {
-    it(`${name}: the nodes and speed pages are drawn as they were approved`, (t) => {
+    it(`${name} cluster: the nodes and speed pages match their golden file`, (t) => {
       const { press } = situation();
       assertApproved(t, `loaded-${name}`, [press("1"), press("4")].flatMap(picturesOf));
     });
   }
 
-  it("a tall and narrow screen has the diagram above the table, as it was approved", (t) => {
+  it("a tall, narrow screen matches its golden file, with the diagram above the table", (t) => {
     const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
     const model = { ...driven().press(), view: cluster.view() };
     assertApproved(t, "tall", [draw(model, { columns: 80, rows: 50 })]);
@@ -110,7 +110,7 @@ describe("screens: a cluster under load", () => {
     assert.match(screen(), /leads term 7.*\n.*committed \D*1055/u);
   });
 
-  it("nor do bursts of connection events, but advice about an address stays", () => {
+  it("bursts of connection events are merged on the first page, but a connection warning stays visible", () => {
     const { cluster, screen } = SITUATIONS.healthy();
     for (const id of ["n1", "n3", "n4", "n5"]) {
       const connected = [1, 2].map((at) =>
@@ -122,7 +122,7 @@ describe("screens: a cluster under load", () => {
     assert.match(screen(), /leads term 7[^]*n1 +connected 1 \(\+7 similar\).*\n.*found n1/u);
   });
 
-  it("reports of a slow disk are merged, but a loss of files among them is shown", () => {
+  it("slow-disk events are merged, but a lost-files event keeps its own line", () => {
     const { cluster, screen } = SITUATIONS.healthy();
     const names = ["persistSlow", "persistSlow", "filesLost"] as const;
     cluster.events(
@@ -132,25 +132,25 @@ describe("screens: a cluster under load", () => {
     assert.match(screen(), /persistSlow 0 \(\+1 similar\).*\n.*filesLost/u);
   });
 
-  it("the keys page does not take a lookup of entries for an empty store", () => {
+  it("the keys page shows 'loading', not an empty store, when only log entries have been fetched", () => {
     const lookups = { ...NO_LOOKUPS, nodeId: "n1", entries: [] };
     const lines = draw({ ...driven().press("5"), lookups }, SIZES[0]);
     assert.match(lines.join("\n"), /312 total.*\n│ loading/u);
   });
 
-  it("the partition editor opens with the current sides", () => {
+  it("the partition editor opens with the sides of the current partition", () => {
     const { press, screen } = SITUATIONS.partitioned();
     press("P");
     assert.match(screen(), /\{n3 n4 n5\} keeps its leader/u);
   });
 
-  it("only the leader has a commit latency", () => {
+  it("the speed page shows a commit latency only for the leader", () => {
     const { cluster, press } = SITUATIONS.healthy();
     cluster.report(["n1"], { commitP50Ms: 3.5, commitP99Ms: 21 });
     assert.match(draw(press("4"), SIZES[0]).join("\n"), /n1 +- .*\n.*n2 +\d/u);
   });
 
-  it("an idle cluster plots no latency, although the leader still reports its last one", () => {
+  it("the latency graph is empty for an idle cluster, although the leader still reports its last value", () => {
     const { cluster, press } = SITUATIONS.healthy();
     assert.doesNotMatch(draw(press("4"), SIZES[1]).join("\n"), /no commits/u);
     cluster.pass(31_000);

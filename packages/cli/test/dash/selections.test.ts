@@ -13,7 +13,7 @@ function keysOf(names: readonly string[]) {
   return { ...NO_LOOKUPS, nodeId: "n1", keys };
 }
 
-test("the marked key stays marked while others come and go", () => {
+test("dashboard: the selected key stays selected while other keys are added and deleted", () => {
   const names = fc.subarray("abcdefgh".split(""), { minLength: 1 });
   const property = fc.property(names, names, fc.nat(3), (before, after, moves) => {
     const { dashboard, press, screen } = driven();
@@ -33,7 +33,7 @@ test("the marked key stays marked while others come and go", () => {
   fc.assert(property, { seed: 64, numRuns: 30 });
 });
 
-test("a scrolled history stays at its revision", () => {
+test("dashboard: a scrolled key history stays at the same revision when new revisions arrive", () => {
   const { dashboard, press, screen } = driven();
   press("5");
   dashboard.found(keysOf(["a"]));
@@ -50,7 +50,7 @@ test("a scrolled history stays at its revision", () => {
   assert.match(screen(), /REVISION.*\n│ +20 /u);
 });
 
-test("a new node in the first row does not take the selection", () => {
+test("dashboard: the selection stays on its node when a new node is inserted above", () => {
   const { cluster, press } = driven();
   cluster.input({ kind: "watch", address: addressOf("n0"), nodeId: "n0" });
   const ids = ["n0", ...cluster.ids];
@@ -58,7 +58,7 @@ test("a new node in the first row does not take the selection", () => {
   assert.deepEqual([press().view.rows[0]?.id, press().selected?.id], ["n0", "n1"]);
 });
 
-test("a removed node loses its selection, its question and its address", () => {
+test("dashboard: removing a node clears its selection and pending prompt, and drops its address", () => {
   const { cluster, press } = driven();
   const rest = cluster.ids.slice(1);
   assert.equal(press("enter", "d").ui.mode, "confirm");
@@ -71,7 +71,7 @@ test("a removed node loses its selection, its question and its address", () => {
   assert.deepEqual(abandonedAddresses(cluster.state, [addressOf("n1")]), []);
 });
 
-test("nothing that was selected, marked or asked survives a rebuild", () => {
+test("dashboard: a cluster rebuild clears the selected key, the time mark and any pending prompt", () => {
   const { cluster, dashboard, press } = driven();
   press("m", "5");
   dashboard.found(keysOf(["a"]));

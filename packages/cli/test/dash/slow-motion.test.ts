@@ -39,7 +39,7 @@ function withEpisodes(
   return { ...all, after, stepAfter, at };
 }
 
-test("an election is offered until it has been replayed, and the first leader seen is not one", async () => {
+test("dashboard: offers a replay of a new election until it is viewed, but not for the initial leader", async () => {
   assert.doesNotMatch(driven().screen(), /won term/u);
   const { after } = withEpisodes();
   assert.match(await after(), /n4 won term 8: e replays the election/u);
@@ -62,7 +62,7 @@ test("slow motion plays, pauses, steps, changes speed, ends and restarts", async
   assert.match(await after("W"), /client[^]*Step 1 of 4/u);
 });
 
-test("the replay is of the displayed moment, also when read-only, and says if there is none", async () => {
+test("a replay uses the time that the dashboard is rewound to, and says if no election precedes that time", async () => {
   const { after } = withEpisodes(undefined, { readOnly: true });
   assert.match(await after("home", "e"), /No election yet/u);
   assert.match(await after("6"), /Sequence[^]*No election yet/u);
@@ -70,7 +70,7 @@ test("the replay is of the displayed moment, also when read-only, and says if th
   assert.match(await after("e"), /FROZEN[^]*slow motion/u);
 });
 
-test("traces that arrive late interrupt neither a prompt nor another page", async () => {
+test("a replay that loads late does not interrupt an open prompt or switch the page", async () => {
   const { press, dashboard } = withEpisodes();
   press("e", "w");
   await dashboard.player.loaded;
@@ -83,7 +83,7 @@ test("traces that arrive late interrupt neither a prompt nor another page", asyn
   );
 });
 
-test("a message changes its receiver only on arrival, and a node without a trace has no state", () => {
+test("replay: a receiver's state changes only when the message arrives, and an untraced node is unknown", () => {
   const nodeAt = (progress: number, id: string) =>
     episodeScene(ELECTION, 6, progress).nodes.find((node) => node.id === id);
   assert.deepEqual([nodeAt(0.5, "n4")?.role, nodeAt(1, "n4")?.role], ["candidate", "leader"]);
@@ -91,7 +91,7 @@ test("a message changes its receiver only on arrival, and a node without a trace
   assert.deepEqual([role, term, lastIndex, note], ["unknown", null, null, "no trace"]);
 });
 
-test("the sequence page tells requests, refusals and losses apart, and follows the marked step", async () => {
+test("the sequence diagram distinguishes requests, refusals and losses, and scrolls to the selected step", async () => {
   const { after, at } = withEpisodes();
   await after("6", "down", "down");
   const text = at(80, 24, true).join("\n");
@@ -106,7 +106,7 @@ test("the sequence page tells requests, refusals and losses apart, and follows t
   assert.match(await after("W", "6"), /client +n1 +n2 +n3/u);
 });
 
-test("both pages fit every size, state the sentence and the gap, and print no control character", async () => {
+test("the slow-motion and sequence pages fit every size with their captions, and print no control characters", async () => {
   const { after, at } = withEpisodes();
   const hostile = withEpisodes([withHostileText(ELECTION)]);
   for (const keys of [["e", "right", "right", "right"], ["6"]]) {
@@ -127,13 +127,13 @@ test("both pages fit every size, state the sentence and the gap, and print no co
   }
 });
 
-test("the demo load is refused on a cluster that was not started here", () => {
+test("the demo load is refused on a cluster that was not started on this machine", () => {
   const { ui } = driven().press("l");
   assert.equal(ui.isLoadRunning, false);
   assert.match(ui.message?.text ?? "", /only on a cluster started on this machine/u);
 });
 
-test("the report draws a bounded number of elections and one write, with all text escaped", () => {
+test("the HTML report draws at most eight elections and one write, with all text escaped", () => {
   const html = sequenceSection([...Array.from({ length: 30 }, () => ELECTION), WRITE, WRITE], NOON);
   assert.equal(html.match(/<svg/gu)?.length, 9);
   assert.match(html, /Only the last 8 elections[^]*trace is missing[^]*no pre-vote[^]*>client</u);
@@ -141,7 +141,7 @@ test("the report draws a bounded number of elections and one write, with all tex
   assert.match(sequenceSection([], NOON), /no election.*no write/u);
 });
 
-test("u unfolds a replay and folds it again at the same step, also on the sequence page", async () => {
+test("pressing u expands and collapses a replay's steps without losing the current step", async () => {
   const { episodes } = await replayOf(failoverRecording());
   const election = await episodes.find("election", Infinity);
   if (typeof election === "string") assert.fail(election);

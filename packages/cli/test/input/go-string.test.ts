@@ -5,7 +5,7 @@ import fc from "fast-check";
 
 import { bytesOfGoString, goString } from "../../src/input/go-string.ts";
 
-test("Go's strings: what is written as one is read as the same bytes", () => {
+test("Go string literals: any bytes round-trip through quoting and parsing", () => {
   const isKept = (bytes: Uint8Array): void => {
     const quoted = goString(bytes);
     assert.match(quoted, /^"[^\p{Cc}]*"$/u);
@@ -18,7 +18,7 @@ test("Go's strings: what is written as one is read as the same bytes", () => {
   );
 });
 
-test("Go's strings: written as %q writes them", () => {
+test("Go string literals: quoting matches Go's %q", () => {
   const written = [
     ['a "b" \\', '"a \\"b\\" \\\\"'],
     ["\n\t\u0001\u007f", '"\\n\\t\\x01\\x7f"'],
@@ -29,7 +29,7 @@ test("Go's strings: written as %q writes them", () => {
   assert.equal(goString(Buffer.of(0x74, 0xfc, 0x72)), '"t\\xfcr"');
 });
 
-test("Go's strings: an escape that there is not is none", () => {
+test("Go string literals: invalid escapes are rejected", () => {
   for (const wrong of ["\\q", "\\x1", "\\", "\\ud800", "\\U00110000"]) {
     assert.equal(bytesOfGoString(wrong), null, wrong);
   }

@@ -27,7 +27,7 @@ afterEach(() => {
   else process.env["TZ"] = OWN_ZONE;
 });
 
-test("a typed time: is local unless it names a zone", () => {
+test("parseTime: uses the local time zone unless the input names a zone", () => {
   for (const [text, expected] of Object.entries({
     "2026-03-01T14:05:00Z": "2026-03-01T14:05:00Z",
     "2026-03-01 14:05:00.123456 UTC": "2026-03-01T14:05:00.123Z",
@@ -51,18 +51,18 @@ test("a typed time: is local unless it names a zone", () => {
   }
 });
 
-test("a typed time: takes today's date from its own zone", () => {
+test("parseTime: a time without a date uses today's date in that time's zone", () => {
   assert.equal(parsedIn("Pacific/Auckland", "03:00"), "2026-11-20T14:00:00Z");
   assert.equal(parsedIn("Pacific/Auckland", "03:00Z"), "2026-11-20T03:00:00Z");
 });
 
-test("a typed time: counts yesterday by the calendar, and an age by elapsed time", () => {
+test("parseTime: across a DST change, 'yesterday' is a calendar day and '1d ago' is 24 hours", () => {
   const nowMs = Date.parse("2026-10-25T11:00:00Z");
   assert.equal(parsedIn("Europe/Berlin", "yesterday 12:00", nowMs), "2026-10-24T10:00:00Z");
   assert.equal(parsedIn("Europe/Berlin", "1d ago", nowMs), "2026-10-24T11:00:00Z");
 });
 
-test("a typed time: is refused if daylight saving time skips or repeats it", () => {
+test("parseTime: rejects a local time that daylight saving time skips or repeats", () => {
   assert.match(refusalIn("America/New_York", "2026-03-08 02:30").message, /does not exist/u);
   assert.deepEqual(refusalIn("Europe/Berlin", "2026-10-25 02:30").remedies, [
     "2026-10-25T02:30:00+02:00",
@@ -71,12 +71,12 @@ test("a typed time: is refused if daylight saving time skips or repeats it", () 
   assert.match(refusalIn("Australia/Lord_Howe", "2026-04-05 01:45").message, /twice/u);
 });
 
-test("a typed time: is refused in the future, and never moved to another day", () => {
+test("parseTime: rejects a future time instead of assuming the previous day", () => {
   assert.match(refusalIn("UTC", "2027-01-01").message, /in the future/u);
   assert.deepEqual(refusalIn("UTC", "15:01").remedies, ['"yesterday 15:01"']);
 });
 
-test("a typed time: is refused if it could be misread", () => {
+test("parseTime: rejects ambiguous or malformed input", () => {
   for (const text of [
     ["", "ago", "14", "10m", "10 months ago", "1,500s ago", "-5m ago", "999999999w ago"],
     ["03/01/2026", "2026-02-30", "24:00", "9:60", "13pm", "14:05 CST", "14:05+25:00"],
@@ -85,14 +85,14 @@ test("a typed time: is refused if it could be misread", () => {
   }
 });
 
-test("a typed time: a capital M is neither minutes nor months", () => {
+test("parseTime: rejects the unit M, which could mean minutes or months", () => {
   for (const text of ["6M ago", "1h 6 M ago"]) {
     assert.match(refusalIn("UTC", text).message, /minutes or months/u);
   }
   assert.equal(parsedIn("UTC", "6 Min ago"), parsedIn("UTC", "2:54 PM"));
 });
 
-test("a typed time: reads back every instant that it prints", () => {
+test("parseTime: round-trips the output of formatTime in several time zones", () => {
   for (const zone of ["UTC", "America/St_Johns", "Asia/Kathmandu", "Europe/Berlin"]) {
     process.env["TZ"] = zone;
     for (let timeMs = NOW_MS; timeMs > NOW_MS - 30 * 86_400_000; timeMs -= 3_000_250) {

@@ -17,7 +17,7 @@ test("diff: shows each change with two lines of context", () => {
   assert.equal(diff("abcdefghijklmn", "abcXefghijlmn"), "…, b, c,-d,+X, e, f,…, i, j,-k, l, m,…");
 });
 
-test("diff: the unchanged lines of generated values are the same on both sides", () => {
+test("diff: both inputs can be reconstructed from the diff of short random values", () => {
   const random = new SeededRandom("diff");
   const draw = (): string[] =>
     Array.from({ length: random.below(4) }, () => random.pick(["a", "b", "c"]));
@@ -31,7 +31,7 @@ test("diff: the unchanged lines of generated values are the same on both sides",
   }
 });
 
-test("diff: a value of very many lines is shown as replaced", () => {
+test("diff: two different values of 200,000 lines are shown as a full replacement", () => {
   const lines = (name: string): string[] => Array.from({ length: 200_000 }, () => name);
   assert.equal(lineDiff(lines("a"), lines("b")).length, 400_000);
 });

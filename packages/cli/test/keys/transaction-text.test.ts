@@ -17,7 +17,7 @@ function operations(steps: readonly Step<unknown>[]): unknown[] {
   return steps.map(({ operation }) => operation);
 }
 
-test("a transaction is read as etcdctl reads it", async () => {
+test("txn input in etcdctl's syntax is parsed into conditions and two branches", async () => {
   const typed = await read(`mod("key1") > "0"
 ver("k\\xfc") = "3"
   lease("k") != "00ab"
@@ -48,12 +48,12 @@ del --prefix users/
   assert.deepEqual(operations(typed.failure), operations([op.deleteRange({ prefix: "users/" })]));
 });
 
-test("a transaction may be without conditions, and end early", async () => {
+test("txn input may omit the conditions and the failure branch", async () => {
   const { compare: conditions, success, failure } = await read("\nget a");
   assert.deepEqual([conditions.length, success.length, failure.length], [0, 1, 0]);
 });
 
-test("a mistake in a transaction is named with its line", async () => {
+test("a syntax error in txn input is reported with its line number", async () => {
   const mistakes = [
     ['mod("a") ~ "1"', /line 1: expected a condition/u],
     ['mod("a") > "x"', /line 1: .*"x" is not a whole number/u],
@@ -68,7 +68,7 @@ test("a mistake in a transaction is named with its line", async () => {
   }
 });
 
-test("an empty transaction is refused, and so is an empty line that changes its meaning", async () => {
+test("txn input is rejected if it is empty, or if a stray blank line would change its meaning", async () => {
   const condition = 'version("stock") = "0"';
   const mistakes = [
     ["", /^the transaction is empty/u],

@@ -37,7 +37,7 @@ function playOn(player: StoryPlayer): void {
   for (let frame = 0; frame < 100; frame += 1) player.animate(DAY_MS);
 }
 
-test("film: a scene without the commit rule shows the commit that a correct core would not make", () => {
+test("lab: Figure 8 without the commit rule shows an old-term entry committed and then overwritten", () => {
   const [n1, n2] = figure8.steps.at(-1)?.momentAt(1).scene.nodes ?? [];
   assert.deepEqual(
     [n1?.commitIndex, n1?.workings?.log[1]?.term, n2?.workings?.log[1]?.term],
@@ -45,7 +45,7 @@ test("film: a scene without the commit rule shows the commit that a correct core
   );
 });
 
-test("film: without the commit rule, the sentences, counts and labels say what the leader does", () => {
+test("lab: in Figure 8 without the commit rule, captions and labels describe committing by counting replicas", () => {
   const moments = figure8.steps.map(({ momentAt }) => momentAt(1));
   const sentences = moments.map(({ sentence }) => sentence).join();
   assert.doesNotMatch(sentences, /may not commit|must first/u);
@@ -57,13 +57,13 @@ test("film: without the commit rule, the sentences, counts and labels say what t
   assert.match(labels.join(), /matches up to 2.*commit up to 3/u);
 });
 
-test("player: a committed entry that was overwritten is marked as a conflict", () => {
+test("lab player: a committed entry that was overwritten is marked as a conflict", () => {
   const player = new StoryPlayer(figure8, PLAYING);
   playOn(player);
   assert.match(screenOf(player), /n1 .*│ 2!/u);
 });
 
-test("player: a story's failure stays on the screen until Enter, even if no node has started", async () => {
+test("lab player: a scenario's failure stays on screen until Enter, even if no node has started", async () => {
   const film = new FilmEditor("figure-7", "A question");
   const player = new StoryPlayer(film, PLAYING);
   film.fail("n1 did not start");
@@ -74,7 +74,7 @@ test("player: a story's failure stays on the screen until Enter, even if no node
   assert.equal(await player.ended, "finished");
 });
 
-test("film: a scene without joint consensus ends with two leaders of one term", async () => {
+test("lab: a membership change without joint consensus ends with two leaders in one term", async () => {
   const { steps } = await simulated("naive-change");
   const leaders = steps
     .at(-1)
@@ -86,7 +86,7 @@ test("film: a scene without joint consensus ends with two leaders of one term", 
   );
 });
 
-test("film: vote requests travel in one step, and the votes return in the next", () => {
+test("lab: vote requests are shown in one step, and the replies in the next", () => {
   const labels = figure8.steps.slice(1, 3).map(({ momentAt }) =>
     momentAt(1)
       .scene.messages.map(({ label }) => label)
@@ -95,7 +95,7 @@ test("film: vote requests travel in one step, and the votes return in the next",
   assert.match(labels.join("\n"), /^(?:RequestVote,?){3}\n(?:vote granted,?){3}$/u);
 });
 
-test("film: every story's rule is split into captions that fit above the nodes", () => {
+test("lab: every scenario's rule text is split into captions of at most three lines", () => {
   const film = new FilmEditor("rules", "The rule");
   for (const { rule } of STORIES) film.caption(rule);
   const texts = film.steps.flatMap(({ caption }) => caption.texts);
@@ -106,7 +106,7 @@ test("film: every story's rule is split into captions that fit above the nodes",
   );
 });
 
-test("player: a paused story waits, and stepping back shows the same picture again", () => {
+test("lab player: does not advance while paused, and stepping back restores the previous screen", () => {
   const player = new StoryPlayer(figure8, PLAYING);
   player.press(" ", {});
   playOn(player);
@@ -125,7 +125,7 @@ test("player: a paused story waits, and stepping back shows the same picture aga
   assert.match(back ?? "", /SIMULATED/u);
 });
 
-test("player: + shortens a step, and - lengthens it", () => {
+test("lab player: + speeds up playback, and - slows it down", () => {
   const steps = ["+", "-"].map((key) => {
     const player = new StoryPlayer(figure8, PLAYING);
     player.press(key, {});
@@ -135,7 +135,7 @@ test("player: + shortens a step, and - lengthens it", () => {
   assert.deepEqual(steps, [2, 1]);
 });
 
-test("player: --step waits for Enter before a new caption, and Enter finishes at the end", async () => {
+test("lab player: --step waits for Enter before each new caption and at the end", async () => {
   const player = new StoryPlayer(figure8, { ...PLAYING, isStepped: true });
   for (const caption of [/First part/u, /Second part/u]) {
     playOn(player);
@@ -145,7 +145,7 @@ test("player: --step waits for Enter before a new caption, and Enter finishes at
   assert.equal(await player.ended, "finished");
 });
 
-test("player: after catching up with the nodes, it plays on when more steps are recorded", async () => {
+test("lab player: waits at the last recorded step, and continues when more steps are recorded", async () => {
   const film = { name: "tour", steps: figure8.steps.slice(0, 2), isComplete: false };
   const player = new StoryPlayer(film, { ...PLAYING, endsByItself: true });
   playOn(player);
@@ -156,7 +156,7 @@ test("player: after catching up with the nodes, it plays on when more steps are 
   assert.equal(await player.ended, "finished");
 });
 
-test("player and course: both fit any terminal, also in ASCII", () => {
+test("the lab player and the course menu fit terminals from 1x1 to 200x60 in ASCII", () => {
   for (const content of [new StoryPlayer(figure8, PLAYING), new CourseMenu(COURSE, 12)]) {
     for (const [columns, rows] of [
       [1, 1],
@@ -174,7 +174,7 @@ test("player and course: both fit any terminal, also in ASCII", () => {
   }
 });
 
-test("course: every story can be chosen, and its whole question is shown", async () => {
+test("course menu: every scenario can be selected, and its question is shown in full", async () => {
   const chosen = new Set();
   for (const at of STORIES.keys()) {
     const menu = new CourseMenu(COURSE, 0);

@@ -11,7 +11,7 @@ function request(stateRoot: string, waitMs: number, onWait: (pid: number) => voi
   return { stateRoot, clusterName: "demo", waitMs, signal: null, onWait };
 }
 
-test("cluster lock: a second command waits for the first, and is told whose it is", async (context) => {
+test("cluster lock: a second command waits for the first, and is given the holder's pid", async (context) => {
   const stateRoot = temporaryFolder(context);
   const first = await lockCluster(request(stateRoot, 0));
   const holders: number[] = [];
@@ -25,14 +25,14 @@ test("cluster lock: a second command waits for the first, and is told whose it i
   assert.deepEqual(holders, [process.pid]);
 });
 
-test("cluster lock: held too long it is a conflict, exit code 9", async (context) => {
+test("cluster lock: a command that times out waiting for the lock fails with localConflict", async (context) => {
   const stateRoot = temporaryFolder(context);
   const held = await lockCluster(request(stateRoot, 0));
   await assert.rejects(lockCluster(request(stateRoot, 30)), { code: "localConflict" });
   held.release();
 });
 
-test("cluster lock: that of a command which died, or whose pid is another's, is taken", async (context) => {
+test("cluster lock: a dead holder's lock is taken over, even if its pid was reused", async (context) => {
   const stateRoot = temporaryFolder(context);
   mkdirSync(join(stateRoot, ".locks"));
   const dead = { pid: process.pid, startTime: "an earlier process" };
@@ -42,7 +42,7 @@ test("cluster lock: that of a command which died, or whose pid is another's, is 
   lock.release();
 });
 
-test("cluster lock: one that a power cut left cut short is nobody's", async (context) => {
+test("cluster lock: a lock file truncated by a power cut counts as free", async (context) => {
   const stateRoot = temporaryFolder(context);
   mkdirSync(join(stateRoot, ".locks"));
   writeFileSync(join(stateRoot, ".locks", "demo.7"), '{"pid": 1');
@@ -50,7 +50,7 @@ test("cluster lock: one that a power cut left cut short is nobody's", async (con
   lock.release();
 });
 
-test("cluster lock: once released, it is free to a user who may not read it", async (context) => {
+test("cluster lock: a released lock can be acquired by a user who cannot read the old lock file", async (context) => {
   const stateRoot = temporaryFolder(context);
   const left = join(stateRoot, ".locks", "demo.7");
   mkdirSync(join(stateRoot, ".locks"));
@@ -61,7 +61,7 @@ test("cluster lock: once released, it is free to a user who may not read it", as
   (await taking).release();
 });
 
-test("cluster lock: a link to a cluster has the cluster's lock", async (context) => {
+test("cluster lock: a symlink to a cluster shares that cluster's lock", async (context) => {
   const stateRoot = temporaryFolder(context);
   mkdirSync(join(stateRoot, "demo"));
   symlinkSync("demo", join(stateRoot, "alias"));
@@ -71,7 +71,7 @@ test("cluster lock: a link to a cluster has the cluster's lock", async (context)
   lock.release();
 });
 
-test("cluster lock: of many that want it at once, one holds it at a time", async (context) => {
+test("cluster lock: only one of many concurrent commands holds the lock at a time", async (context) => {
   const stateRoot = temporaryFolder(context);
   let holders = 0;
   let turns = 0;
@@ -88,7 +88,7 @@ test("cluster lock: of many that want it at once, one holds it at a time", async
   assert.equal(turns, 8);
 });
 
-test("cluster lock: locks of clusters whose names begin alike are apart", async (context) => {
+test("cluster lock: clusters whose names share a prefix have separate locks", async (context) => {
   const stateRoot = temporaryFolder(context);
   const one = await lockCluster(request(stateRoot, 0));
   const other = await lockCluster({ ...request(stateRoot, 0), clusterName: "demo.1" });

@@ -29,7 +29,7 @@ function stateRootIn(context: TestContext): string {
 }
 
 for (const [writer, asWritten] of WRITERS) {
-  test(`a moved state folder${writer}: its clusters go on with the data beside them`, (context) => {
+  test(`a moved state folder${writer}: clusters use their data at the new location`, (context) => {
     const stateRoot = stateRootIn(context);
     storeCluster(stateRoot, "demo");
     asWritten(stateRoot, "demo");
@@ -42,7 +42,7 @@ for (const [writer, asWritten] of WRITERS) {
     assert.deepEqual(opened(moved, "demo").place, { ...cluster.place, isRecorded: true });
   });
 
-  test(`a copy beside its original${writer}: cannot be started, and the error names both`, (context) => {
+  test(`a copied cluster folder${writer}: cannot start while the original exists`, (context) => {
     const stateRoot = stateRootIn(context);
     storeCluster(stateRoot, "demo");
     asWritten(stateRoot, "demo");
@@ -59,7 +59,7 @@ for (const [writer, asWritten] of WRITERS) {
     );
   });
 
-  test(`deleting a copy${writer}: the copy goes, the original stays whole`, (context) => {
+  test(`a copied cluster folder${writer}: deleting the copy leaves the original intact`, (context) => {
     const stateRoot = stateRootIn(context);
     const { directory } = storeCluster(stateRoot, "demo");
     asWritten(stateRoot, "demo");
@@ -70,7 +70,7 @@ for (const [writer, asWritten] of WRITERS) {
     assert.deepEqual(readdirSync(directory, { recursive: true }), before);
   });
 
-  test(`a copy of the description alone${writer}: has no data to delete, wherever that is`, (context) => {
+  test(`a copied cluster.json${writer}: deleting the copy keeps the original's data`, (context) => {
     const stateRoot = stateRootIn(context);
     const outside = join(temporaryFolder(context), "data");
     const places = { demo: join(stateRoot, "demo"), far: outside };
@@ -87,7 +87,7 @@ for (const [writer, asWritten] of WRITERS) {
     assert.deepEqual(listClusterNames(stateRoot), ["demo", "far"]);
   });
 
-  test(`a restored backup${writer}: is the cluster once the original is gone`, (context) => {
+  test(`a copied cluster folder${writer}: becomes usable once the original is deleted`, (context) => {
     const stateRoot = stateRootIn(context);
     const { directory } = storeCluster(stateRoot, "demo");
     asWritten(stateRoot, "demo");
@@ -98,7 +98,7 @@ for (const [writer, asWritten] of WRITERS) {
   });
 }
 
-test("a renamed cluster with its copy beside it: the renamed one is the original", (context) => {
+test("a renamed cluster folder is still recognized as the original next to a copy", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   cpSync(directory, join(stateRoot, "a-copy"), { recursive: true });
@@ -106,7 +106,7 @@ test("a renamed cluster with its copy beside it: the renamed one is the original
   assert.deepEqual([kindOf(stateRoot, "renamed"), kindOf(stateRoot, "a-copy")], ["own", "copy"]);
 });
 
-test("two copies without an original: neither starts, until one was moved away", (context) => {
+test("if only two copies of a cluster folder remain, a copy can start only after the other is moved away", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   for (const name of ["one", "two"]) cpSync(directory, join(stateRoot, name), { recursive: true });
@@ -116,7 +116,7 @@ test("two copies without an original: neither starts, until one was moved away",
   opened(stateRoot, "one").claim();
 });
 
-test("a link to a cluster is the cluster, under its own name", (context) => {
+test("a symlink to a cluster folder opens that cluster under its real name", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   symlinkSync("demo", join(stateRoot, "alias"));
@@ -135,7 +135,7 @@ test("a link to a cluster is the cluster, under its own name", (context) => {
   assert.deepEqual(readdirSync(stateRoot), ["alias"]);
 });
 
-test("data outside the cluster's folder is found where it was, or where both were moved", (context) => {
+test("an external data directory is found at its old path, or after moving along with the state folder", (context) => {
   const home = temporaryFolder(context);
   const stateRoot = join(home, "state", "quorate");
   storeCluster(stateRoot, "demo", { directory: join(home, "data") });

@@ -18,7 +18,7 @@ async function freeBasePort(): Promise<number> {
   return port;
 }
 
-test("a new cluster: fixed ports, a cluster id of its own, and files that say so", async (context) => {
+test("createCluster: assigns consecutive ports and a unique cluster ID, and saves them in cluster.json", async (context) => {
   const stateRoot = temporaryFolder(context);
   const basePort = await freeBasePort();
   const shape = { nodeCount: 3, basePort, directory: null };
@@ -36,7 +36,7 @@ test("a new cluster: fixed ports, a cluster id of its own, and files that say so
   assert.notEqual(other.file.clusterId, cluster.file.clusterId);
 });
 
-test("a new cluster: a taken port is a conflict that names its owner and free ports", async (context) => {
+test("createCluster: if a port is in use, the error names the owning process and suggests free ports", async (context) => {
   const stateRoot = temporaryFolder(context);
   const server = createServer().listen(0, HOST);
   context.after(() => server.close());
@@ -57,7 +57,7 @@ test("a new cluster: a taken port is a conflict that names its owner and free po
   assert.equal(readClusterFile(stateRoot, "demo"), null);
 });
 
-test("an existing cluster: what was not asked for cannot differ, what was asked for must fit", async (context) => {
+test("an existing local cluster must match the node count, port and directory only if they are given", async (context) => {
   const stateRoot = temporaryFolder(context);
   const basePort = await freeBasePort();
   const cluster = await createCluster(stateRoot, "demo", {

@@ -19,7 +19,7 @@ function deleteNamed(stateRoot: string, name: string): string[] {
   return LocalCluster.open(stateRoot, name)?.delete() ?? assert.fail(`${name} was not found`);
 }
 
-test("deleting a cluster: what is in its folder and not its own stays, and is told", (context) => {
+test("deleting a cluster: unrelated files in its folder are kept and reported", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "demo");
   writeFileSync(join(directory, "notes.txt"), "mine");
@@ -27,7 +27,7 @@ test("deleting a cluster: what is in its folder and not its own stays, and is to
   assert.deepEqual(readdirSync(directory), ["notes.txt"]);
 });
 
-test("deleting a cluster: nodes of another one in the same folder stay", (context) => {
+test("deleting a cluster: another cluster's nodes in the same folder are kept", (context) => {
   const stateRoot = temporaryFolder(context);
   const directory = join(temporaryFolder(context), "shared");
   const first = storeCluster(stateRoot, "first", { directory });
@@ -38,7 +38,7 @@ test("deleting a cluster: nodes of another one in the same folder stay", (contex
   assert.deepEqual(readdirSync(join(directory, "nodes")), ["n1"]);
 });
 
-test("deleting a cluster: another one in a folder inside it stays", (context) => {
+test("deleting a cluster: another cluster nested in its folder is kept", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "outer");
   storeCluster(stateRoot, "inner", { directory: join(directory, "inner") });
@@ -46,7 +46,7 @@ test("deleting a cluster: another one in a folder inside it stays", (context) =>
   assert.equal(LocalCluster.open(stateRoot, "inner")?.node("n1").dataLost, false);
 });
 
-test("deleting a cluster: data behind a link to another disk goes too", (context) => {
+test("deleting a cluster: data behind a symlink to another disk is deleted too", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "demo");
   const disk = temporaryFolder(context);
@@ -57,7 +57,7 @@ test("deleting a cluster: data behind a link to another disk goes too", (context
   assert.deepEqual([readdirSync(disk), readdirSync(stateRoot)], [[], []]);
 });
 
-test("deleting a cluster: what else is in a place to which a link of its data leads stays", (context) => {
+test("deleting a cluster: unrelated files in a symlinked data directory are kept", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "demo");
   const disk = join(temporaryFolder(context), "disk");
@@ -70,7 +70,7 @@ test("deleting a cluster: what else is in a place to which a link of its data le
 });
 
 for (const where of ["nodes/n1", "nodes/n1/data", "nodes/n1/data/snapshots"]) {
-  test(`deleting a cluster: what somebody else put into its ${where} stays, and is told`, (context) => {
+  test(`deleting a cluster: unrelated files in ${where} are kept and reported`, (context) => {
     const stateRoot = temporaryFolder(context);
     const { directory } = storeCluster(stateRoot, "demo");
     const snapshots = join(directory, "nodes/n1/data/snapshots");
@@ -85,7 +85,7 @@ for (const where of ["nodes/n1", "nodes/n1/data", "nodes/n1/data/snapshots"]) {
   });
 }
 
-test("deleting a cluster: what a node wrote when it crashed goes too", (context) => {
+test("deleting a cluster: core dumps and crash reports are deleted too", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "demo");
   const node = join(directory, "nodes", "n1");
@@ -96,7 +96,7 @@ test("deleting a cluster: what a node wrote when it crashed goes too", (context)
   assert.deepEqual(readdirSync(stateRoot), []);
 });
 
-test("deleting a cluster: one whose database is damaged can be deleted in its own folder", (context) => {
+test("deleting a cluster: nodes with damaged databases are deleted if they are in the cluster's own folder", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "demo");
   for (const id of ["n1", "n2"]) {
@@ -121,7 +121,7 @@ test("deleting a cluster: data outside its folder is kept if nothing identifies 
 });
 
 for (const moved of ["nodes", "nodes/n1", "nodes/n1/data"]) {
-  test(`deleting a copy: the original's data stays, to which a link of its ${moved} leads`, (context) => {
+  test(`deleting a copied cluster: keeps the original's data when both share ${moved} by symlink`, (context) => {
     const stateRoot = temporaryFolder(context);
     const { directory } = storeCluster(stateRoot, "demo");
     const disk = join(temporaryFolder(context), "disk");
@@ -142,7 +142,7 @@ for (const moved of ["nodes", "nodes/n1", "nodes/n1/data"]) {
   });
 }
 
-test("deleting a cluster: of two links to a folder elsewhere the later one is only a link", (context) => {
+test("deleting a cluster: is refused through a second symlink to the cluster's folder", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "demo");
   const disk = join(temporaryFolder(context), "disk");

@@ -45,7 +45,7 @@ async function clusterOf(
   return new LocalCluster(stateRoot, file);
 }
 
-test("growing: the next node has the next name and the first free port above the others", async (context) => {
+test("add-node: a new node gets the next name and the first free port above the other nodes' ports", async (context) => {
   const cluster = await clusterOf(context);
   const highest = cluster.node("n3").port;
   const squatter = createServer().listen(highest + 1, HOST);
@@ -56,7 +56,7 @@ test("growing: the next node has the next name and the first free port above the
 });
 
 // Rules: 35
-test("growing: a name is used once, whether its node was removed or only left its files", async (context) => {
+test("add-node: never reuses the name of a removed node or of a leftover node folder", async (context) => {
   const cluster = await clusterOf(context, { removedIds: ["n4"] });
   mkdirSync(join(cluster.file.directory, "nodes", "n5"), { recursive: true });
   assert.equal(nextFreeId(cluster), "n6");
@@ -67,7 +67,7 @@ test("growing: a name is used once, whether its node was removed or only left it
   await assert.rejects(newNode(cluster, "a/b"), /is not a valid node name/u);
 });
 
-test("growing and shrinking: cluster.json says so, and names the removed for ever", async (context) => {
+test("cluster.json records added nodes and keeps the IDs of removed members", async (context) => {
   const cluster = await clusterOf(context);
   const node = await newNode(cluster, null);
   cluster.addNode(node);
@@ -87,7 +87,7 @@ test("growing and shrinking: cluster.json says so, and names the removed for eve
   assert.equal(nextFreeId(cluster), "n4");
 });
 
-test("a node whose data was deleted after it ran has lost it, and must not be started", async (context) => {
+test("a local node whose data was deleted is refused a start, with a suitable remedy", async (context) => {
   const cluster = await clusterOf(context);
   assert.equal(cluster.node("n3").dataLost, true);
   const refusedFor = async (message: RegExp, remedy: RegExp): Promise<void> =>
@@ -117,7 +117,7 @@ test("a node whose data was deleted after it ran has lost it, and must not be st
   await refusedFor(/n3 is from before a restore or recovery/u, /^quorate remove-node n3\n/u);
 });
 
-test("a node whose first start was cut short has no data, and is bootstrapped again", async (context) => {
+test("a data directory with only the leftovers of an interrupted bootstrap counts as empty", async (context) => {
   const cluster = await clusterOf(context);
   const { dataDirectory } = cluster.node("n1");
   mkdirSync(dataDirectory, { recursive: true });
@@ -129,7 +129,7 @@ test("a node whose first start was cut short has no data, and is bootstrapped ag
   assert.equal(isDataEmpty(dataDirectory), false);
 });
 
-test("cluster.json of a cluster that could not grow yet is read", async (context) => {
+test("cluster.json in format version 1 can still be read", async (context) => {
   const cluster = await clusterOf(context);
   const path = join(cluster.stateRoot, "demo", "cluster.json");
   const { removedIds: _removed, name: _name, nodes, ...rest } = cluster.file;

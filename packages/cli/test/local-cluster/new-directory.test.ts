@@ -29,7 +29,7 @@ async function placeIn(context: TestContext): Promise<Place> {
   };
 }
 
-test("up --dir: a folder that cannot be created leaves nothing behind", async (context) => {
+test("up --dir: leaves no files behind if the folder cannot be created", async (context) => {
   const { stateRoot, elsewhere, create } = await placeIn(context);
   writeFileSync(join(elsewhere, "file"), "mine");
   symlinkSync("loop", join(elsewhere, "loop"));
@@ -51,7 +51,7 @@ test("up --dir: a folder that cannot be created leaves nothing behind", async (c
   assert.deepEqual([readdirSync(elsewhere), readdirSync(stateRoot)], [before, ["other"]]);
 });
 
-test("up --dir: a folder that is another cluster's, or inside a node's, is refused", async (context) => {
+test("up --dir: refuses another cluster's folder, or a folder inside a node's data", async (context) => {
   const { stateRoot, elsewhere, create } = await placeIn(context);
   const taken = join(elsewhere, "taken");
   storeCluster(stateRoot, "other", { directory: taken });
@@ -70,7 +70,7 @@ test("up --dir: a folder that is another cluster's, or inside a node's, is refus
   assert.equal(file.directory, join(elsewhere, "free"));
 });
 
-test("up --dir: a folder may have what deleting the cluster there before has left", async (context) => {
+test("up --dir: accepts a folder with unrelated files left after a cluster was deleted", async (context) => {
   const { elsewhere, create } = await placeIn(context);
   const before = await create("demo", elsewhere);
   const notes = join(elsewhere, "nodes", "n1", "notes");
@@ -80,7 +80,7 @@ test("up --dir: a folder may have what deleting the cluster there before has lef
   assert.equal(file.directory, elsewhere);
 });
 
-test("up --dir: finds the nodes of its cluster where they were moved", async (context) => {
+test("up --dir: finds a cluster's moved node data and remembers the new location", async (context) => {
   const { stateRoot, elsewhere } = await placeIn(context);
   const directory = join(elsewhere, "data");
   storeCluster(stateRoot, "demo", { directory });
@@ -92,7 +92,7 @@ test("up --dir: finds the nodes of its cluster where they were moved", async (co
   assert.equal(remembered?.file.directory, moved);
 });
 
-test("up --dir: finds a cluster again whose cluster.json is lost, by its nodes", async (context) => {
+test("up --dir: reconstructs a lost cluster.json from the nodes' folders", async (context) => {
   const { stateRoot, elsewhere } = await placeIn(context);
   const directory = join(elsewhere, "data");
   const file = storeCluster(stateRoot, "demo", { directory });

@@ -27,7 +27,7 @@ function newIn(follower: LogFollower): string[] {
   return lines;
 }
 
-test("node log: the tail has whole lines only, and reading goes on where it ended", (context) => {
+test("node log: the tail contains only complete lines, and following resumes where the tail ended", (context) => {
   const path = join(temporaryFolder(context), "node.log");
   writeFileSync(path, "one\ntwo\nthree\nhalf");
   const follower = new LogFollower(path);
@@ -40,7 +40,7 @@ test("node log: the tail has whole lines only, and reading goes on where it ende
   assert.deepEqual(readLogTail(`${path}.missing`, 5), []);
 });
 
-test("node log: is read across its parts, each line once, also while one is put aside", (context) => {
+test("node log: each line is read exactly once across a log rotation", (context) => {
   const path = join(temporaryFolder(context), "node.log");
   writeFileSync(path, "one\ntwo\n");
   const reader = new LogFollower(path);
@@ -57,14 +57,14 @@ test("node log: is read across its parts, each line once, also while one is put 
   assert.deepEqual(readLogTail(path, 2), ["three", "four"]);
 });
 
-test("node log: the end of a huge one is read from its end, lines of any length whole", (context) => {
+test("node log: the tail of a huge file returns very long lines intact", (context) => {
   const path = join(temporaryFolder(context), "node.log");
   const long = "é".repeat(300_000);
   writeFileSync(path, `${"old\n".repeat(2_000_000)}${long}\nlast\n`);
   assert.deepEqual(readLogTail(path, 3), ["old", long, "last"]);
 });
 
-test("node log: one that grew too long is put aside at the next start", (context) => {
+test("node log: an oversized log file is rotated at the next start", (context) => {
   const folder = temporaryFolder(context);
   const path = nodeLogPath(folder);
   writeFileSync(path, Buffer.alloc(LOG_PART_MAX_BYTES + 1, "x"));
@@ -73,7 +73,7 @@ test("node log: one that grew too long is put aside at the next start", (context
   assert.equal(readFileSync(`${path}.1`).byteLength, LOG_PART_MAX_BYTES + 1);
 });
 
-test("node log: failures are those of the newest start, each once", () => {
+test("node log: failuresIn returns only the latest start's failures, without duplicates", () => {
   const record = (level: string, msg: string): string => JSON.stringify({ level, msg });
   const lines = [
     record("info", "starting"),

@@ -31,7 +31,7 @@ async function waitFor(
   );
 }
 
-test("readiness: a start that stands still is named with its place, and was not ended", async (context) => {
+test("readiness: a stalled start is reported with its progress, and the node is left running", async (context) => {
   const error = await waitFor(context, { stallMs: 100 });
   assert.ok(error instanceof UnfinishedStart);
   assert.equal(error.message, "n1 stalled while starting: it is at 43 %");
@@ -39,20 +39,20 @@ test("readiness: a start that stands still is named with its place, and was not 
   assert.match(error.why.join("\n"), /it was left running/u);
 });
 
-test("readiness: a paused process is told apart from a hanging disk", async (context) => {
+test("readiness: a start that stalls because the process is paused suggests quorate resume", async (context) => {
   const error = await waitFor(context, { stallMs: 100 }, "paused");
   assert.ok(error instanceof UnfinishedStart);
   assert.match(error.why.join("\n"), /its process is paused/u);
   assert.equal(error.remedies[0], "quorate resume n1");
 });
 
-test("readiness: the longest time ends the wait, exit code 8, and not the node", async (context) => {
+test("readiness: the wait fails with checkFailed when the total timeout expires", async (context) => {
   const error = await waitFor(context, { totalMs: 100 });
   assert.ok(error instanceof UnfinishedStart);
   assert.equal(error.code, "checkFailed");
   assert.equal(error.message, "n1 is not ready after 100 ms: it is at 43 %");
 });
 
-test("readiness: a node that says that it takes its time can be left to it", async (context) => {
+test("readiness: with leavesSlow, the wait ends without an error for a node that is still loading", async (context) => {
   assert.equal(await waitFor(context, { leavesSlow: true }), null);
 });

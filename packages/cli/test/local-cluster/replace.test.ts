@@ -18,7 +18,7 @@ const CLUSTER: ClusterFile = {
   etcdPortOffset: 100,
 };
 
-test("up --fresh: the ports start where the old cluster's did, unless a flag moves them", () => {
+test("up --fresh: reuses the old cluster's base port unless a flag overrides it", () => {
   assert.partialDeepStrictEqual(inheritPorts(CLUSTER, NO_FLAGS), { basePort: 7201, etcd: 7301 });
   const moved = inheritPorts(CLUSTER, { ...NO_FLAGS, basePort: 8001 });
   assert.partialDeepStrictEqual(moved, { basePort: 8001, etcd: 7301 });

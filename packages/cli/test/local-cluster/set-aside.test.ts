@@ -39,9 +39,9 @@ function asideCluster(t: TestContext, isOutside: boolean, prepare?: (directory: 
 }
 
 for (const isOutside of [false, true]) {
-  const where = isOutside ? "with --dir" : "in its folder";
+  const where = isOutside ? "with --dir" : "in the default folder";
 
-  test(`set aside ${where}: the old cluster returns after a kill between any two moves`, async (t) => {
+  test(`local restore ${where}: the old cluster is put back after a crash while moving its files aside`, async (t) => {
     for (const unmoved of [[], ["cluster.key"], ["nodes"], ["nodes", "cluster.key"]]) {
       const { root, directory, before, settle } = asideCluster(t, isOutside);
       for (const name of unmoved) {
@@ -53,7 +53,7 @@ for (const isOutside of [false, true]) {
     }
   });
 
-  test(`set aside ${where}: an unfinished restore is deleted, but no file of anybody else`, async (t) => {
+  test(`local restore ${where}: an unfinished restore is rolled back, and unrelated files are kept`, async (t) => {
     const { root, directory, before, storeNew, settle } = asideCluster(t, isOutside);
     storeNew("/backup.snap", ["n1", "n2"]);
     fs.writeFileSync(join(directory, "nodes", "notes.txt"), "mine");
@@ -63,7 +63,7 @@ for (const isOutside of [false, true]) {
     assert.equal(files.length, Object.keys(before).length + 1);
   });
 
-  test(`set aside ${where}: once a node has founded the new cluster, both are kept`, async (t) => {
+  test(`local restore ${where}: old and new data are both kept once a new node has bootstrapped`, async (t) => {
     for (const waiting of [[], ["n1"]]) {
       const { root, storeNew, settle } = asideCluster(t, isOutside);
       storeNew("/backup.snap", waiting);
@@ -73,7 +73,7 @@ for (const isOutside of [false, true]) {
     }
   });
 
-  test(`set aside ${where}: data behind a relative symlink is deleted too`, async (t) => {
+  test(`local restore ${where}: old data behind a relative symlink is deleted too`, async (t) => {
     for (const name of ["nodes", "nodes/n1", "nodes/n1/data"]) {
       const { root, directory, storeNew, settle } = asideCluster(t, isOutside, (folder) => {
         const [link, target] = [join(folder, name), join(folder, "..", "elsewhere")];
@@ -87,7 +87,7 @@ for (const isOutside of [false, true]) {
     }
   });
 
-  test(`set aside ${where}: after a finished restore, only the new cluster remains`, async (t) => {
+  test(`local restore ${where}: only the new cluster remains once the restore has finished`, async (t) => {
     const { root, own, directory, before, storeNew, settle } = asideCluster(t, isOutside);
     storeNew();
     assert.equal(await settle(), false);

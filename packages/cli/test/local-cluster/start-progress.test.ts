@@ -32,7 +32,7 @@ function runningNode(context: TestContext, id: string, told: string | null): Loc
 const at = (percent: number, pid = 77): string =>
   `${JSON.stringify({ pid, percent, doing: "reading its log", moves: 3 })}   \n`;
 
-test("start progress: it is of the process that runs, and of no other", (context) => {
+test("start progress: the progress file is ignored unless it is valid and from the running process", (context) => {
   const node = runningNode(context, "n1", at(43));
   assert.equal(startProgressOf(node)?.percent, 43);
   assert.equal(startProgressOf({ ...node, pid: 78 }), null, "one that was killed wrote it");
@@ -41,14 +41,14 @@ test("start progress: it is of the process that runs, and of no other", (context
   assert.equal(startProgressOf(runningNode(context, "n1", null)), null);
 });
 
-test("start progress: a node that does not listen and was never heard begins; one that was heard does not", (context) => {
+test("start progress: a node that refuses connections counts as starting only if it has not replied before", (context) => {
   const node = runningNode(context, "n1", null);
   assert.equal(startOfRefusing(node, null)?.percent, 0);
   assert.ok(node.run !== null);
   assert.equal(startOfRefusing({ ...node, run: { ...node.run, bootId: "b" } }, null), null);
 });
 
-test("start progress: a few nodes are told one by one, many together, none not at all", (context) => {
+test("start progress: a few starting nodes are listed individually, and many are summarized", (context) => {
   const nodes = [7, 8, 9, 10, 11, 12].map((percent) =>
     runningNode(context, `n${percent}`, at(percent)),
   );

@@ -7,7 +7,7 @@ import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.t
 import { readStoredCluster } from "../../src/local-cluster/folders/stored-cluster.ts";
 import { storeCluster } from "./stored-folders.ts";
 
-test("cluster.json: an id that would name another folder, or none, is damage", (context) => {
+test("cluster.json: an ID that is empty or allows path traversal is reported as damage", (context) => {
   const stateRoot = temporaryFolder(context);
   const file = storeCluster(stateRoot, "demo");
   for (const id of ["", "\0", "..", "n1/../../other"]) {

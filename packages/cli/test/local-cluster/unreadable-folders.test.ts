@@ -27,7 +27,7 @@ import {
 import { withoutRights } from "./without-rights.ts";
 import { storeCluster } from "./stored-folders.ts";
 
-test("a cluster of another user is named with the reason, and disturbs no other", (context) => {
+test("another user's unreadable cluster is reported with the reason, and other clusters still open", (context) => {
   const stateRoot = temporaryFolder(context);
   chmodSync(stateRoot, 0o755);
   const theirs = storeCluster(stateRoot, "theirs").directory;
@@ -43,7 +43,7 @@ test("a cluster of another user is named with the reason, and disturbs no other"
   assert.doesNotMatch(unreadable.error.remedies.join("\n"), /--fresh|--purge|\brm\b/u);
 });
 
-test("a node's data that may not be read is not called gone", (context) => {
+test("a node's data without read permission is reported as unreadable, not as lost", (context) => {
   const stateRoot = temporaryFolder(context);
   chmodSync(stateRoot, 0o755);
   const { directory } = storeCluster(stateRoot, "demo");
@@ -54,7 +54,7 @@ test("a node's data that may not be read is not called gone", (context) => {
   assert.match(report?.trouble ?? "", /cannot be read: EACCES/u);
 });
 
-test("what a command by sudo writes in a user's folder stays that user's", (context) => {
+test("files created under sudo in a user's folder are owned by that user", (context) => {
   const folder = temporaryFolder(context);
   if (process.geteuid?.() === 0) chownSync(folder, 65_534, 65_534);
   makePrivateDirectory(join(folder, "deep", "down"));
@@ -65,13 +65,13 @@ test("what a command by sudo writes in a user's folder stays that user's", (cont
   }
 });
 
-test("two commands that make the same folders at once both find them made", async (context) => {
+test("two commands that create the same folders concurrently both succeed", async (context) => {
   const url = new URL("../../src/local-cluster/folders/state-directory.ts", import.meta.url).href;
   const maker = { url, name: "makePrivateDirectory" };
   assert.deepEqual(await raceForFolders(temporaryFolder(context), maker), []);
 });
 
-test("rights: no folder is to change hands that is not of this program", () => {
+test("a permission error never suggests chown for a folder that does not belong to Quorate", () => {
   const error = Object.assign(new Error("EACCES"), { code: "EACCES", syscall: "open" });
   const advice = (path: string): string => {
     const failure = fileFailure(path, "read", error);
@@ -82,7 +82,7 @@ test("rights: no folder is to change hands that is not of this program", () => {
   assert.doesNotMatch(advice("/x"), /chown/u);
 });
 
-test("a log that may not be read is not called empty", (context) => {
+test("a log file without read permission causes an error instead of appearing empty", (context) => {
   const { directory } = storeCluster(temporaryFolder(context), "demo");
   const folder = join(directory, "nodes", "n1");
   const read = (): unknown => readLogTail(join(folder, "node.log"), 10);
@@ -90,7 +90,7 @@ test("a log that may not be read is not called empty", (context) => {
   assert.deepEqual(readLogTail(join(folder, "absent.log"), 10), []);
 });
 
-test("a state folder that cannot be read is an error, not a machine without clusters", (context) => {
+test("an unreadable state folder causes an error instead of an empty cluster list", (context) => {
   const folder = temporaryFolder(context);
   writeFileSync(join(folder, "file"), "");
   symlinkSync("loop", join(folder, "loop"));
@@ -101,7 +101,7 @@ test("a state folder that cannot be read is an error, not a machine without clus
 
 for (const left of ["", '{"formatVersion": 2, "clus']) {
   const what = left === "" ? "empty" : "cut short";
-  test(`a cluster.json that a power cut left ${what} is found again from the nodes' logs`, (context) => {
+  test(`a cluster.json that is ${what} after a power cut is rebuilt from the nodes' logs`, (context) => {
     const stateRoot = temporaryFolder(context);
     const file = storeCluster(stateRoot, "demo", { removedIds: [] });
     const path = join(stateRoot, "demo", "cluster.json");
@@ -112,7 +112,7 @@ for (const left of ["", '{"formatVersion": 2, "clus']) {
     assert.match(readFileSync(path, "utf8"), /"clusterId": "demo-0123456789ab"/u);
   });
 
-  test(`a cluster.json ${what} without nodes beside it is shown, and disturbs no other`, (context) => {
+  test(`a cluster.json that is ${what} and cannot be rebuilt is reported, and other clusters still open`, (context) => {
     const stateRoot = temporaryFolder(context);
     storeCluster(stateRoot, "demo");
     mkdirSync(join(stateRoot, "broken"));
@@ -122,7 +122,7 @@ for (const left of ["", '{"formatVersion": 2, "clus']) {
     assert.match(unreadable[0]?.error.message ?? "", /is damaged/u);
   });
 
-  test(`a run.json that a power cut left ${what} is no note, and no error`, (context) => {
+  test(`a run.json that is ${what} after a power cut is treated as absent`, (context) => {
     const folder = temporaryFolder(context);
     writeFileSync(join(folder, "run.json"), left);
     assert.equal(readRunFile(folder), null);

@@ -39,25 +39,25 @@ const TABLE = {
   ],
 } as const;
 
-test("simple on a terminal: columns two spaces apart under headings, numbers to the right", () => {
+test("-o simple on a terminal: prints aligned columns with headings and right-aligned numbers", () => {
   const { printer, stdout } = printerOn(true, "simple");
   printer.table(TABLE);
   assert.equal(stdout.text, "NODE    TERM  NOTE\nn1         7\nnode-2  1024  paused\n");
 });
 
-test("simple in a pipe: tabs, no headings, empty cells kept", () => {
+test("-o simple in a pipe: prints tab-separated rows without headings, and keeps empty cells", () => {
   const { printer, stdout } = printerOn(false, "simple");
   printer.table(TABLE);
   assert.equal(stdout.text, "n1\t7\t\nnode-2\t1024\tpaused\n");
 });
 
-test("simple in a pipe: a table that is meant for people keeps its headings", () => {
+test("-o simple in a pipe: a table marked as human-readable keeps its headings", () => {
   const { printer, stdout } = printerOn(false, "simple");
   printer.table(TABLE, "readable");
   assert.equal(stdout.text.split("\n")[0], "NODE    TERM  NOTE");
 });
 
-test("table: boxes of ASCII signs", () => {
+test("-o table: draws a table with ASCII borders", () => {
   const { printer, stdout } = printerOn(false, "table");
   printer.table(TABLE);
   assert.equal(
@@ -74,7 +74,7 @@ test("table: boxes of ASCII signs", () => {
   );
 });
 
-test("json: one document instead of lines and tables", () => {
+test("-o json: prints one document instead of lines and tables", () => {
   const { printer, stdout } = printerOn(false, "json");
   printer.line("OK");
   printer.table(TABLE);
@@ -87,21 +87,21 @@ test("json: one document instead of lines and tables", () => {
   });
 });
 
-test("json: version and kind stand first", () => {
+test("-o json: apiVersion and kind are the first fields", () => {
   assert.match(
     jsonDocument("X", { a: 1 }),
     /^\{\n {2}"apiVersion": "quorate\/v1",\n {2}"kind": "X"/u,
   );
 });
 
-test("json: bytes are text where they are UTF-8, otherwise base64", () => {
+test("-o json: bytes are printed as text if they are valid UTF-8, and as base64 otherwise", () => {
   assert.equal(jsonBytes(Buffer.from("grüße")), "grüße");
   assert.deepEqual(jsonBytes(Uint8Array.of(0xff, 0x00, 0x80)), { base64: "/wCA" });
   const view = new Uint8Array(Buffer.from("..abc..").buffer, 0, 0);
   assert.equal(jsonBytes(view), "");
 });
 
-test("text of others acts on no terminal: in lines, tables, errors, JSON and logs", () => {
+test("terminal control characters are escaped in lines, tables, errors, JSON and logs", () => {
   const { printer, stdout, stderr } = printerOn(true, "simple");
   const wild = "a\u001b[2J\u009bb\u202e";
   const tame = "a\\x1b[2J\\x9bb\\u202e";
@@ -120,7 +120,7 @@ test("text of others acts on no terminal: in lines, tables, errors, JSON and log
   }
 });
 
-test("colours of this program stay, where it may use them", () => {
+test("the printer keeps its own colour codes while escaping other control characters", () => {
   const stdout = new TextCollector(true);
   const fixed = {
     hints: new Hints("quorate", () => true),
@@ -134,7 +134,7 @@ test("colours of this program stay, where it may use them", () => {
   assert.equal(stdout.text, "\u001b[38;5;28m✓\u001b[0m done\\x07\n");
 });
 
-test("quiet: sentences are left out, tables and documents are not", () => {
+test("--quiet suppresses messages and notes, but not tables", () => {
   const { printer, stdout, stderr } = printerOn(false, "simple", true);
   printer.line("Killed n2.");
   printer.note("waiting");
@@ -143,7 +143,7 @@ test("quiet: sentences are left out, tables and documents are not", () => {
   assert.equal(stderr.text, "");
 });
 
-test("colours: only for a capable terminal, and not where anybody asked for none", () => {
+test("colours are used only on a capable terminal, and only if not disabled by NO_COLOR or a flag", () => {
   const tty = { isTTY: true };
   assert.notEqual(painterFor(tty, { TERM: "xterm" }, true)("bad", "x"), "x");
   assert.equal(painterFor({ isTTY: false }, { TERM: "xterm" }, true)("bad", "x"), "x");
@@ -160,7 +160,7 @@ const ERROR = new CommandError("notApplied", "no leader: 2 of 5 nodes answer", {
   try: ["quorate start n3 n5", "quorate resume n4"],
 });
 
-test("errors: what, why and try, at most three facts", () => {
+test("errors: print a message, at most three reasons, and the commands to try", () => {
   assert.deepEqual(errorLines(ERROR, printerOn(false, "simple").printer), [
     "error: no leader: 2 of 5 nodes answer",
     "  why:  n3 and n5 are down",
@@ -171,7 +171,7 @@ test("errors: what, why and try, at most three facts", () => {
   ]);
 });
 
-test("errors: the same fields in JSON, on stderr", () => {
+test("errors: with -o json, the message, reasons and remedies go to stderr as JSON", () => {
   const { printer, stdout, stderr } = printerOn(false, "json");
   printError(printer, ERROR, 5);
   assert.equal(stdout.text, "");
@@ -186,7 +186,7 @@ test("errors: the same fields in JSON, on stderr", () => {
   });
 });
 
-test("logs: a record becomes time, level, message and fields; anything else stays as it is", () => {
+test("logs: a JSON record is formatted as time, level, message and fields, and other lines are unchanged", () => {
   const record = {
     level: 40,
     time: 1_763_000_000_123,
@@ -203,7 +203,7 @@ test("logs: a record becomes time, level, message and fields; anything else stay
   assert.equal(formatLogLine("42"), "42");
 });
 
-test("progressDuring erases its text when the work ends, even by failing", async () => {
+test("progressDuring erases its progress text even if the work fails", async () => {
   const { printer, stderr } = printerOn(true, "simple");
   await assert.rejects(printer.progressDuring("reading", () => Promise.reject(new Error("no"))));
   assert.match(stderr.text, /^[^\n]*reading[^\n]*\r {9}\r$/u);

@@ -38,7 +38,7 @@ function depose(real: TracedCluster): void {
   real.settle();
 }
 
-test("in simulated elections, every step follows its cause and says what really happened", () => {
+test("election replay: every step follows its cause and matches what happened in the simulator", () => {
   const said: string[] = [];
   for (let seed = 1; seed <= scaled(sampled(40), 400); seed += 1) {
     const real = new TracedCluster({
@@ -87,7 +87,7 @@ test("in simulated elections, every step follows its cause and says what really 
   }
 });
 
-test("under all the simulator's faults, the replay explains every role and every refusal", async () => {
+test("election replay: gives a reason for every role change and refused vote under simulated faults", async () => {
   let refusals = 0;
   for (let seed = 1; seed <= scaled(1, 40); seed += 1) {
     const all: NodeTrace[] = [];
@@ -114,7 +114,7 @@ test("under all the simulator's faults, the replay explains every role and every
   assert.ok(refusals > 0);
 });
 
-test("a message that only its recipient's trace shows is a step, without an invented reason", () => {
+test("election replay: a refusal found only in the receiver's trace is shown without a reason", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   const [behind = "", ahead = ""] = real.running.filter((id) => id !== leader);
@@ -135,7 +135,7 @@ test("a message that only its recipient's trace shows is a step, without an inve
   );
 });
 
-test("where the core disagrees with a trace, the steps are the recorded ones, without reasons", () => {
+test("election replay: if rerunning Raft contradicts a trace, the recorded steps are shown without reasons", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.cluster.block(leader, real.running.find((id) => id !== leader) ?? "");
@@ -161,7 +161,7 @@ test("where the core disagrees with a trace, the steps are the recorded ones, wi
   assert.doesNotMatch(transcript(disputed), /refuses .* because|timer|no longer waiting/u);
 });
 
-test("a win that only the core sees is taken back", () => {
+test("election replay: a win from rerunning Raft is discarded if the recorded outputs contradict it", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.drops = ({ type }) => type === "RequestVoteReply";
@@ -177,7 +177,7 @@ test("a win that only the core sees is taken back", () => {
   assert.doesNotMatch(text, /wins term 2/u);
 });
 
-test("pre-votes that a leader outlived are no part of the next election", () => {
+test("election replay: omits earlier pre-votes that failed to unseat the leader", () => {
   const real = new TracedCluster({ seed: 2, size: 3 });
   const leader = real.settle();
   const [cut = ""] = real.running.filter((id) => id !== leader);
@@ -197,7 +197,7 @@ test("pre-votes that a leader outlived are no part of the next election", () => 
   assert.ok((steps.at(-1)?.offsetMs ?? Infinity) < 200);
 });
 
-test("a restarted node's trace is reported as missing, and a long election is shortened", () => {
+test("election replay: a restarted node's trace is reported as missing, and a long election is shortened", () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const [other = ""] = real.running.filter((id) => id !== leader);
@@ -220,7 +220,7 @@ test("a restarted node's trace is reported as missing, and a long election is sh
   assert.match(gaps.get(other) ?? "", /covers only a part of this election/u);
 });
 
-test("a lane starts with its node's role before the first step, and that step changes it", () => {
+test("sequence diagram: each node's column starts with the role that the node had before the first step", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.cluster.isolate(leader);
@@ -236,7 +236,7 @@ test("a lane starts with its node's role before the first step, and that step ch
   );
 });
 
-test("a failover among five nodes folds into a few steps, which leave the dead node out", () => {
+test("election replay: a five-node failover collapses to a few steps, without messages to the dead node", () => {
   for (let seed = 1; seed <= 12; seed += 1) {
     const real = new TracedCluster({ seed, size: 5 });
     const leader = real.settle();
@@ -255,7 +255,7 @@ test("a failover among five nodes folds into a few steps, which leave the dead n
   }
 });
 
-test("an election without pre-votes folds too, although nobody sees the leader exit", () => {
+test("election replay: the steps of an election without pre-votes can also be collapsed", () => {
   for (let seed = 1; seed <= 12; seed += 1) {
     const real = new TracedCluster({ seed, size: 5, plainElections: true, delayMaxMs: 10 });
     const leader = real.settle();
@@ -275,7 +275,7 @@ test("an election without pre-votes folds too, although nobody sees the leader e
   }
 });
 
-test("on a slow cluster, a message is not called lost while it may still be on its way", () => {
+test("election replay: a message is not reported as lost while it may still be in flight", () => {
   const real = new TracedCluster({ seed: 1, size: 3, plainElections: true });
   real.kill(real.settle());
   real.drops = () => true;

@@ -83,7 +83,7 @@ class Watched {
   }
 }
 
-test("an election is captured when it happens, and nothing is read at other times", async () => {
+test("the dashboard fetches traces when an election happens, and not while the leader is stable", async () => {
   const real = new TracedCluster({ seed: 1, size: 5, skewMs: 60_000 });
   const first = real.settle();
   const watched = new Watched(real);
@@ -110,7 +110,7 @@ test("an election is captured when it happens, and nothing is read at other time
   assert.match((await watched.find("election")).title, new RegExp(`^${real.leader} wins`, "u"));
 });
 
-test("a lost leader is drawn with its last report, and as killed once that is known", async () => {
+test("election replay: a dead leader is drawn with its last status, and marked as killed once that is known", async () => {
   const real = new TracedCluster({ seed: 1, size: 5 });
   const leader = real.settle();
   const watched = new Watched(real);
@@ -142,7 +142,7 @@ test("a lost leader is drawn with its last report, and as killed once that is kn
   assert.deepEqual(await drawn(later), ["follower", currentTerm, lastLogIndex]);
 });
 
-test("busy nodes still have the election from before the dashboard opened, and their last write", async () => {
+test("busy nodes keep the traces of their last election and last write for a dashboard that opens later", async () => {
   const real = new TracedCluster({ seed: 2, size: 3, segmentCells: 3000 });
   real.kill(real.settle());
   const leader = real.settle();
@@ -173,7 +173,7 @@ test("busy nodes still have the election from before the dashboard opened, and t
   );
 });
 
-test("without a quorum, the unfinished election is shown", async () => {
+test("election replay: shows the unfinished election when there is no quorum", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const watched = new Watched(real);
@@ -185,7 +185,7 @@ test("without a quorum, the unfinished election is shown", async () => {
   assert.equal(gaps.length, 2);
 });
 
-test("a node that refuses, and an address that leads to another node, are gaps", async () => {
+test("a trace is reported as missing if its node refuses the request or another node answers instead", async () => {
   const real = new TracedCluster({ seed: 4, size: 3 });
   const leader = real.settle();
   const [refusing = "", balanced = ""] = real.running.filter((id) => id !== leader);
@@ -207,7 +207,7 @@ test("a node that refuses, and an address that leads to another node, are gaps",
   );
 });
 
-test("an election is read again when a node connects after it was captured", async () => {
+test("the dashboard refetches an election's traces when a missing node connects later", async () => {
   const real = new TracedCluster({ seed: 5, size: 3 });
   const first = real.settle();
   const [next = "", late = ""] = real.running.filter((id) => id !== first);
@@ -221,7 +221,7 @@ test("an election is read again when a node connects after it was captured", asy
   assert.deepEqual((await watched.find("election")).gaps, []);
 });
 
-test("the elections of a cluster are forgotten when it is rebuilt", async () => {
+test("the dashboard discards captured elections when the cluster is rebuilt", async () => {
   const real = new TracedCluster({ seed: 6, size: 3 });
   const watched = new Watched(real);
   await watched.run(600);
@@ -244,7 +244,7 @@ test("the elections of a cluster are forgotten when it is rebuilt", async () => 
   assert.equal((await watched.find("election")).title, `${leader} wins term 1`);
 });
 
-test("an election after a long outage carries the time at which it was won", async () => {
+test("election replay: an election after a long outage is dated by the time of the win", async () => {
   const real = new TracedCluster({ seed: 8, size: 3 });
   real.settle();
   const watched = new Watched(real);
@@ -257,7 +257,7 @@ test("an election after a long outage carries the time at which it was won", asy
   assert.ok(wonAtMs > restartMs && wonAtMs < real.nowMs);
 });
 
-test("an election is read again if its first commit came after it was captured", async () => {
+test("the dashboard refetches an election's traces if the new leader's first commit came later", async () => {
   const real = new TracedCluster({ seed: 9, size: 3 });
   const first = real.settle();
   const watched = new Watched(real);
@@ -275,7 +275,7 @@ test("an election is read again if its first commit came after it was captured",
   assert.equal(watched.reads, reads);
 });
 
-test("a busy node has several seconds for a page of its trace", async () => {
+test("a trace request does not time out when a busy node takes four seconds to reply", async () => {
   const real = new TracedCluster({ seed: 4, size: 3 });
   real.settle();
   const watched = new Watched(real);
@@ -283,7 +283,7 @@ test("a busy node has several seconds for a page of its trace", async () => {
   assert.deepEqual((await watched.find("election")).gaps, []);
 });
 
-test("a timer that expires early after the leader's exit is called shortened", async () => {
+test("election replay: an election timer that expires early after the leader exits is described as shortened", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const watched = new Watched(real);
@@ -295,7 +295,7 @@ test("a timer that expires early after the leader's exit is called shortened", a
   assert.doesNotMatch(text, /its timer expires/u);
 });
 
-test("a lost message names the cut, if the nodes reported it during the election", async () => {
+test("election replay: a lost message is attributed to a cut link only if nodes reported the cut at the time", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const watched = new Watched(real);

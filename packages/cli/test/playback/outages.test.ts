@@ -19,13 +19,13 @@ function absenceOfN1(traced: string[]) {
   return outages.addedTo(episode as unknown as Episode).absences?.get("n1");
 }
 
-test("a leader that handed over and exited is drawn as down, unless its trace shows it", () => {
+test("election replay: a leader that handed over and exited is drawn as down only if its trace is missing", () => {
   const down = { condition: "down", term: 1, lastIndex: 8, commitIndex: 8 };
   assert.deepEqual(absenceOfN1(["n2"]), down);
   assert.equal(absenceOfN1(["n1", "n2"]), undefined);
 });
 
-test("a killed leader is drawn as killed, even if it first dropped a connection while it exited", () => {
+test("election replay: a killed leader is drawn as killed, even if it first appeared unreachable", () => {
   const outages = new Outages();
   const note = (health: string, local: object[], nowMs: number): void => {
     const report = { nodes: [{ id: "n1", address: "a1", health }] };

@@ -20,7 +20,7 @@ for (const [name, killed] of [
   ["failover", "n3"],
   ["failover-179b542", "n2"],
 ] as const) {
-  test(`${name}: a recording gives the election and the write of each moment`, async () => {
+  test(`recording ${name}: the replay finds the latest election and write at a given time`, async () => {
     const { episodes, past } = await replayOf(failoverRecording(name));
     const changeMs =
       past.moments.find(({ cluster }) => cluster.report.leader?.term === 2)?.atMs ?? 0;
@@ -47,7 +47,7 @@ for (const [name, killed] of [
   });
 }
 
-test("a recording without traces, or with those of another version, still opens and says so", async () => {
+test("a recording with missing or unsupported traces still opens, and reports the problem", async () => {
   const none = await replayOf(withTraces(() => ""));
   assert.equal(await none.episodes.find("write", Infinity), "This recording contains no traces.");
   const { episodes } = await replayOf(
@@ -60,7 +60,7 @@ test("a recording without traces, or with those of another version, still opens 
   );
 });
 
-test("a damaged trace neither fails the replay nor puts its text on the screen", async () => {
+test("a corrupted trace neither crashes the replay nor leaks invalid values to the screen", async () => {
   const values = fc.constantFrom('"\\u001b[2J"', "null", "-1", "1e99", "{}", "[");
   await fc.assert(
     fc.asyncProperty(fc.nat(40), values, async (position, value) => {

@@ -47,11 +47,11 @@ function gapsIfFirstTraceEndsAt(endMs: number): string[] {
   return coverage.gapsOf(NODES).map(({ text }) => text);
 }
 
-test("trace gaps: a whole trace is not called partial because another node's clock is ahead", () => {
+test("trace gaps: a complete trace is not reported as partial when another node's clock is ahead", () => {
   assert.deepEqual(gapsIfFirstTraceEndsAt(1150), []);
 });
 
-test("trace gaps: a trace that ends during the election is called partial", () => {
+test("trace gaps: a trace that ends during the election is reported as partial", () => {
   assert.deepEqual(gapsIfFirstTraceEndsAt(1050), [
     "n1's trace covers only a part of this election.",
   ]);

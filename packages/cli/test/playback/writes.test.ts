@@ -14,7 +14,7 @@ function lastWrite(traces: Traces): Episode {
   return writeEpisode(traces, latestWrite(traces.records, Infinity) ?? assert.fail("no write"));
 }
 
-test("a write goes from the client through a majority's disks to its commit, whatever the clocks say", () => {
+test("write replay: shows request, replication, persistence and commit in order despite clock skew", () => {
   for (let seed = 1; seed <= scaled(20, 500); seed += 1) {
     const real = new TracedCluster({ seed, size: 3 + (seed % 3), skewMs: 5000, delayMaxMs: 8 });
     const leader = real.settle();
@@ -52,7 +52,7 @@ test("a write goes from the client through a majority's disks to its commit, wha
   }
 });
 
-test("a write that reaches no majority has no commit and no reply", () => {
+test("write replay: a write that reaches no majority shows no commit and no reply", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.cluster.isolate(leader);
@@ -71,7 +71,7 @@ test("a write that reaches no majority has no commit and no reply", () => {
   );
 });
 
-test("without the leader's trace, a write shows only what the followers saw", () => {
+test("write replay: without the leader's trace, only the steps that followers recorded are shown", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.write(leader);
@@ -84,7 +84,7 @@ test("without the leader's trace, a write shows only what the followers saw", ()
   assert.doesNotMatch(transcript(episode), /accepts|commits|reply/u);
 });
 
-test("a single node commits a write by itself", () => {
+test("write replay: a single-node cluster commits without any peer messages", () => {
   const real = new TracedCluster({ seed: 1, size: 1 });
   real.write(real.settle());
   real.run(20);
@@ -96,7 +96,7 @@ test("a single node commits a write by itself", () => {
   );
 });
 
-test("the last write is a client's, whatever housekeeping follows it", () => {
+test("write replay: picks the last client write, ignoring later internal entries", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   for (const principal of [null, { kind: "admin" }] as const) {
@@ -114,7 +114,7 @@ test("the last write is a client's, whatever housekeeping follows it", () => {
   }
 });
 
-test("an entry that is newer than the leader's trace is not chosen", () => {
+test("write replay: does not pick an entry that is newer than the leader's trace", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.write(leader);

@@ -13,13 +13,17 @@ const OBEDIENT = `sh -c 'echo $$ > "$PID_FILE"; exec sleep 60'`;
 
 const SCRIPTS = [
   ["a child that ignores SIGTERM and outlives the script", `${CLINGING} & wait`, 100],
-  ["a child that obeys, without waiting out the grace", `${OBEDIENT} & wait`, 3_600_000],
+  [
+    "a child that exits on SIGTERM, without waiting for the grace period",
+    `${OBEDIENT} & wait`,
+    3_600_000,
+  ],
   ["an orphan", `(${CLINGING} &); sleep 60`, 100],
 ] as const;
 
 for (const isDetached of [true, false]) {
   for (const [what, script, graceMs] of SCRIPTS) {
-    test(`terminate, ${isDetached ? "off" : "on"} a terminal: ends ${what}`, async (context) => {
+    test(`ChildCommand.terminate ${isDetached ? "without" : "with"} a terminal: stops ${what}`, async (context) => {
       if (what === "an orphan" && !isDetached && process.platform !== "linux") {
         context.skip("only /proc shows whose orphan it is");
         return;

@@ -46,7 +46,7 @@ write();
 require("node:net").createServer().listen(port, "127.0.0.1", () => setTimeout(() => console.log("up"), 30));`;
 
 test(
-  "process identity: a killed process is gone only once its port is free",
+  "process identity: a killed process is reported as gone only once its port is free",
   { skip: process.platform === "linux" ? false : "looks into /proc" },
   async (context) => {
     const path = join(temporaryFolder(context), "data");
@@ -62,7 +62,7 @@ test(
   },
 );
 
-test("process identity: pid and start time together name a process", async (context) => {
+test("process identity: a process is identified by both its pid and its start time", async (context) => {
   const child = await startProcess(context);
   const itself = noted(child.pid);
   assert.equal(stateOfProcess(itself), "running");
@@ -74,7 +74,7 @@ test("process identity: pid and start time together name a process", async (cont
   assert.equal(signalProcess(itself, "SIGKILL"), false);
 });
 
-test("process identity: a stopped process is paused, and runs after SIGCONT", async (context) => {
+test("process identity: a process is reported as paused after SIGSTOP, and as running after SIGCONT", async (context) => {
   const child = await startProcess(context);
   const itself = noted(child.pid);
   signalProcess(itself, "SIGSTOP");
@@ -124,7 +124,7 @@ test("process identity: a recycled pid is never signalled", async (context) => {
   assert.equal(readRunFile(nodeDirectory)?.lastExit, null);
 });
 
-test("process identity: on macOS, it survives a change of time zone and an upgrade from 0.4", (t) => {
+test("process identity: on macOS, a process is recognized after a time zone change or an upgrade from 0.4", (t) => {
   const env = { ...process.env, LC_ALL: "C", TZ: "CET-1" };
   const ps = spawnSync("ps", ["-o", "lstart=", "-p", String(process.pid)], {
     env,

@@ -37,7 +37,7 @@ function summaryOfFaults() {
   return summary();
 }
 
-test("report: each fault is one span, however its nodes report it", async () => {
+test("HTML report: each fault appears as one time span, even if several nodes report the fault", async () => {
   const { faults } = await summaryOfFaults();
   assert.deepEqual(
     faults.map(({ text, fromMs, toMs }) => [text, fromMs - NOON, toMs - NOON]),
@@ -49,7 +49,7 @@ test("report: each fault is one span, however its nodes report it", async () => 
   );
 });
 
-test("report: the timeline marks faults and uses no internal names, and elections are in order", async () => {
+test("HTML report: the timeline marks faults, uses readable role names, and lists elections in term order", async () => {
   const page = reportPage(await summaryOfFaults(), []);
   assert.match(page, /<rect[^>]*><title>partition: \{n1\} \| \{n2 n3\}<\/title>/u);
   assert.match(page, /asks for pre-votes, term 7/u);
@@ -57,7 +57,7 @@ test("report: the timeline marks faults and uses no internal names, and election
   assert.match(page, /<td>5 s<\/td><td>n1 leads term 8.*\n.*<td>5 s<\/td><td>n3 leads term 9/u);
 });
 
-test("report: a pause begins when the node fell silent, not when that was noticed", async () => {
+test("HTML report: a pause is dated from the node's last message, not from its detection", async () => {
   const { cluster, summary } = recorded();
   cluster.report();
   cluster.pass(1_000);
@@ -66,7 +66,7 @@ test("report: a pause begins when the node fell silent, not when that was notice
   assert.deepEqual([faults[0]?.fromMs, stints.at(-1)?.atMs], [NOON + 1_000, NOON + 1_000]);
 });
 
-test("report: axes have round ticks", () => {
+test("HTML report: chart axes have ticks at round numbers", () => {
   const labels = (ticks: readonly { label: string }[]): string =>
     ticks.map(({ label }) => label).join(" | ");
   assert.equal(labels(timeTicks(62_200)), "0 | 10 s | 20 s | 30 s | 40 s | 50 s | 60 s");
@@ -76,7 +76,7 @@ test("report: axes have round ticks", () => {
   assert.equal(labels(valueTicks(0.33)), "0 | 0.1 | 0.2 | 0.3 | 0.4");
 });
 
-test("report: a missing node has one fault at a time, and a one-way cut counts once", async () => {
+test("HTML report: a node's outage spans do not overlap, and a one-way link cut is listed once", async () => {
   const { cluster, summary } = recorded();
   cluster.report();
   cluster.pass(3_000, ["n3"]);

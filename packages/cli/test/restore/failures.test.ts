@@ -19,7 +19,7 @@ const backup = {
   close: assert.fail,
 };
 
-test("restore: a past point needs an archive", async () => {
+test("restore: --to and --to-rev require --from with an archive", async () => {
   for (const flags of [{ toRev: 1 }, { to: new Date(0), from: import.meta.filename }]) {
     await assert.rejects(openBackupArgument(context, flags), {
       code: "usage",
@@ -28,7 +28,7 @@ test("restore: a past point needs an archive", async () => {
   }
 });
 
-test("restore: an archive that cannot be listed fails with the target's error", async (t) => {
+test("restore: fails with the storage error if the archive cannot be listed", async (t) => {
   const from = temporaryFolder(t);
   symlinkSync("loop", join(from, "loop"));
   await assert.rejects(openBackupArgument(context, { from }), {
@@ -37,7 +37,7 @@ test("restore: an archive that cannot be listed fails with the target's error", 
   });
 });
 
-test("restore: an interrupt is not blamed on the backup", async (t) => {
+test("restore: an interrupt is reported as an interrupt, not as a problem with the backup", async (t) => {
   const stateRoot = temporaryFolder(t);
   storeCluster(stateRoot, "demo");
   const cluster = LocalCluster.open(stateRoot, "demo") ?? assert.fail();

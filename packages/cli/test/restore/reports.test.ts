@@ -32,7 +32,7 @@ function printed(print: (printer: Printer) => void): string {
   return text;
 }
 
-test("restore report: warns of an approximate time, and of a stale backup that it has just restored", () => {
+test("restore report: warns if the restored time is approximate or the backup was saved with --stale", () => {
   const report = (archive: object | null, isNew: boolean): string => {
     const backup = { header: simBackup({}, { isStale: true }).header, archive } as BackupArgument;
     return printed((printer) =>
@@ -44,7 +44,7 @@ test("restore report: warns of an approximate time, and of a stale backup that i
   assert.match(report({ isApproximate: true }, false), /no time from a leader/u);
 });
 
-test("restore progress: follows the slowest node", () => {
+test("restore progress: shows the progress of the slowest node", () => {
   const done = { node: "n1", receivedBytes: 100, writtenBytes: 100, stateHash: "h" };
   for (const [nodes, text] of [
     [[], /^reserving/u],
@@ -56,7 +56,7 @@ test("restore progress: follows the slowest node", () => {
   }
 });
 
-test("recovery report: dates the users, and replaces no member whose name a survivor has", () => {
+test("recovery report: shows the date of the user data, and advises no replacement for a surviving name", () => {
   const copy = simBackup({}, { users: 1, accessKnownUntilMs: 1e12 });
   const result = {
     plan: { id: "p", survivors: [{}], lost: ["n1.0a1b2c"] },
@@ -70,7 +70,7 @@ test("recovery report: dates the users, and replaces no member whose name a surv
   assert.doesNotMatch(text, /Next, replace/u);
 });
 
-test("recovery plan: without lost members, it asks to stop none", () => {
+test("recovery plan: does not ask to stop any node if no member is lost", () => {
   const source = {
     log: { id: "n1", voters: ["n1"], votersOutgoing: [], lastLogIndex: 1, commitIndex: 1 },
   };

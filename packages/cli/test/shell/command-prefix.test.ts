@@ -25,7 +25,7 @@ function installed(root: string) {
   return { script, local, within: join(root, "project/src"), elsewhere: join(root, "elsewhere") };
 }
 
-test("quorate: where the shell finds this very program", (context) => {
+test("command hints start with quorate only if PATH resolves to this program", (context) => {
   const root = temporaryFolder(context);
   const { script, local, elsewhere } = installed(root);
   const environment = { PATH: `/nowhere:${local}` };
@@ -36,7 +36,7 @@ test("quorate: where the shell finds this very program", (context) => {
   assert.equal(commandPrefixOf(elseFirst), script, "another program of that name is not this one");
 });
 
-test("npx quorate: typed so, or in a project that it belongs to", (context) => {
+test("command hints start with npx quorate when run through npx or inside a project that installs it", (context) => {
   const { script, local, within, elsewhere } = installed(temporaryFolder(context));
   const typed = { environment: { npm_command: "exec", PATH: local }, script };
   assert.equal(commandPrefixOf({ ...typed, workingDirectory: elsewhere }), "npx quorate");
@@ -49,7 +49,7 @@ test("npx quorate: typed so, or in a project that it belongs to", (context) => {
   assert.equal(commandPrefixOf({ ...started, workingDirectory: within }), "npx quorate");
 });
 
-test("its path: anywhere else, quoted for a shell", (context) => {
+test("command hints use the shell-quoted script path if neither PATH nor npx finds the program", (context) => {
   const root = join(temporaryFolder(context), "it's here");
   const { script, elsewhere } = installed(root);
   const found = commandPrefixOf({

@@ -13,7 +13,7 @@ test("parseDuration: reads a number with a unit", () => {
   assert.equal(parseDuration("0s"), 0);
 });
 
-test("parseDuration: reads what people type and what is printed", () => {
+test("parseDuration: accepts spaces, decimal commas, full-width characters and combined units", () => {
   for (const [text, durationMs] of [
     ["5 s", 5_000],
     ["+5S\r\n", 5_000],
@@ -37,7 +37,7 @@ test("parseDuration: refuses a bare number, signs, unknown units and more than a
   }
 });
 
-test("parseDuration: reads back every whole number of milliseconds of a day", () => {
+test("parseDuration: accepts any whole number of milliseconds up to one day", () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 86_400_000 }), (durationMs) => {
       assert.equal(parseDuration(`${durationMs}ms`), durationMs);
@@ -45,7 +45,7 @@ test("parseDuration: reads back every whole number of milliseconds of a day", ()
   );
 });
 
-test("parseDuration: reads every printed duration, but for what was rounded away", () => {
+test("parseDuration: round-trips the output of formatDuration, up to rounding", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 86_000_000 }), (durationMs) => {
       const readMs = parseDuration(formatDuration(durationMs));
@@ -54,7 +54,7 @@ test("parseDuration: reads every printed duration, but for what was rounded away
   );
 });
 
-test("formatDuration: takes the unit that fits, and never rounds up into the wrong one", () => {
+test("formatDuration: picks a suitable unit, even when rounding crosses a unit boundary", () => {
   assert.equal(formatDuration(0.42), "0.4 ms");
   assert.equal(formatDuration(9.96), "10 ms");
   assert.equal(formatDuration(83.4), "83 ms");

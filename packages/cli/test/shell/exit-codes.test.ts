@@ -24,7 +24,7 @@ const PROMISED: Readonly<Record<ExitReason, number>> = {
   terminated: 143,
 };
 
-test("exit codes: every reason has the promised number, and every number one reason", () => {
+test("exit codes: every exit reason has its documented, unique code", () => {
   for (const [reason, { code }] of Object.entries(EXIT_CODES)) {
     assert.equal(code, PROMISED[reason as ExitReason], reason);
     assert.equal(exitCodeOf(reason as ExitReason), code);
@@ -44,7 +44,7 @@ test("exit codes: the help lists each code with its meaning, in order", () => {
   }
 });
 
-test("exit codes: 5 only where a write was certainly not applied, 6 where it may be", () => {
+test("exit codes: a failed write exits 5 only if definitely not applied, and 6 if its outcome is unknown", () => {
   const failure = (code: RequestError["code"], outcome: "notApplied" | "unknown"): RequestError =>
     new RequestError(code, outcome, { message: code });
   assert.equal(exitReasonOf(failure("noLeader", "notApplied"), true), "notApplied");

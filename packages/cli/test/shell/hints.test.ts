@@ -10,7 +10,7 @@ function hints(commandPrefix = "npx quorate"): Hints {
   return new Hints(commandPrefix, (name) => COMMANDS.includes(name));
 }
 
-test("a command in a hint begins with the way in that was used", () => {
+test("hints: a suggested command uses the prefix with which the CLI was invoked, such as npx quorate", () => {
   assert.equal(hints().in("Undo: quorate start n3"), "Undo: npx quorate start n3");
   assert.equal(
     hints("/opt/it/quorate").in("quorate up, then quorate status"),
@@ -18,7 +18,7 @@ test("a command in a hint begins with the way in that was used", () => {
   );
 });
 
-test("every command names the local cluster that was meant, but for those about none", () => {
+test("hints: suggested commands get --name for the selected cluster, unless they need none or have one", () => {
   const named = hints();
   named.aboutCluster("ux");
   assert.equal(named.in("Back again: quorate up"), "Back again: npx quorate --name ux up");
@@ -31,7 +31,7 @@ test("every command names the local cluster that was meant, but for those about 
   );
 });
 
-test("a key or a path that looks like a flag does not select a cluster", () => {
+test("hints: a key that looks like a flag is not mistaken for a cluster option", () => {
   const named = hints("quorate");
   named.aboutCluster("ux");
   named.aboutAccess(["--user", "ann"]);
@@ -42,14 +42,14 @@ test("a key or a path that looks like a flag does not select a cluster", () => {
   assert.equal(named.in("quorate get 'a b' --name 'x y'"), "quorate get 'a b' --name 'x y'");
 });
 
-test("a command to nodes at given endpoints repeats them, one to local processes does not", () => {
+test("hints: --endpoints is repeated in suggested client commands, but not in quorate up", () => {
   const named = hints("quorate");
   named.aboutEndpoints(["10.0.0.1:7001", "[::1]:7001"]);
   assert.equal(named.in("quorate status"), "quorate --endpoints '10.0.0.1:7001,[::1]:7001' status");
   assert.equal(named.in("quorate up"), "quorate up");
 });
 
-test("what only mentions the program stays as it is", () => {
+test("hints: text that mentions quorate without being a command is left unchanged", () => {
   const named = hints();
   named.aboutCluster("ux");
   for (const text of ["use the version of quorate that made it", "@quorate/wire", "quorated up"]) {
@@ -57,7 +57,7 @@ test("what only mentions the program stays as it is", () => {
   }
 });
 
-test("examples of the manual begin with the way in, and name no cluster", () => {
+test("hints: examples in help text get the invocation prefix, but no --name", () => {
   const named = hints();
   named.aboutCluster("ux");
   const text = "Usage: quorate [options]\n  quorate up -n 5\n  zcat x.gz | quorate check-history -";

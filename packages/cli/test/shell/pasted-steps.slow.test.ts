@@ -63,7 +63,7 @@ function laterSteps(block: string): string[] {
   return block.trim().split(/\n\s*/u).slice(1);
 }
 
-test("the manual's loops, and steps that could do harm, stop at the first step that fails", (t) => {
+test("the manual's shell loops and risky command sequences stop at the first failing step", (t) => {
   const cwd = temporaryFolder(t);
   // A restore reads one of these from standard input.
   writeFileSync(join(cwd, "backup.snap"), "");
@@ -73,7 +73,7 @@ test("the manual's loops, and steps that could do harm, stop at the first step t
   for (const block of SEQUENCES) assertStops(cwd, block);
 });
 
-test("the manual waits for the cluster before and after each restart", (t) => {
+test("the manual's rolling restarts wait for a healthy cluster before and after each restart", (t) => {
   const cwd = temporaryFolder(t);
   // Nodes that have changed their address are out of the cluster until they restart.
   const rolling = SEQUENCES.filter((block) => RESTART.test(block) && !block.includes("n2=10."));
@@ -87,7 +87,7 @@ test("the manual waits for the cluster before and after each restart", (t) => {
   }
 });
 
-test("the steps that a command prints stop at the first that fails", (t) => {
+test("a block of shell steps printed by the CLI stops at the first failing step", (t) => {
   const cwd = temporaryFolder(t);
   const steps = ["scp a host:", "ssh host systemctl restart quorate", "quorate key retire"];
   const block = pastedSteps(steps).join("\n");
@@ -95,7 +95,7 @@ test("the steps that a command prints stop at the first that fails", (t) => {
   assertStops(cwd, block);
 });
 
-test("quorate new prints its steps in that way", async (t) => {
+test("the shell steps printed by quorate new stop at the first failing step", async (t) => {
   const cwd = temporaryFolder(t);
   const around = { environment: {}, commandPrefix: "quorate", script: "quorate" };
   const args = ["new", "prod", "10.0.0.1", "10.0.0.2", "--dir", join(cwd, "prod")];

@@ -29,7 +29,7 @@ const WRITERS: readonly ((path: string) => Promise<void> | void)[] = [
   (path) => new HistoryFile(path, "new").close(),
 ];
 
-test("a file with stored values is private, whatever the umask and the file that it replaces", async (t) => {
+test("files that contain stored values get mode 600, regardless of the umask or an existing file's mode", async (t) => {
   const folder = temporaryFolder(t);
   const umask = process.umask(0);
   t.after(() => process.umask(umask));
@@ -47,7 +47,7 @@ test("a file with stored values is private, whatever the umask and the file that
   }
 });
 
-test("a pipe is written to, and keeps its mode", async (t) => {
+test("writing an export or a private file to a named pipe leaves the pipe's mode unchanged", async (t) => {
   const pipe = join(temporaryFolder(t), "pipe");
   execFileSync("mkfifo", ["-m", "644", pipe]);
   for (const write of WRITERS) {
@@ -58,7 +58,7 @@ test("a pipe is written to, and keeps its mode", async (t) => {
   }
 });
 
-test("an export that is resumed becomes private", async (t) => {
+test("resuming an export changes the partial file's mode to 600", async (t) => {
   const path = join(temporaryFolder(t), "keys.jsonl");
   writeFileSync(
     `${path}.part`,
@@ -69,7 +69,7 @@ test("an export that is resumed becomes private", async (t) => {
   assert.equal(modeOf(`${path}.part`), "600");
 });
 
-test("an export follows symbolic links, also when it is resumed twice", async (t) => {
+test("an export writes through symlinks without replacing them, even when resumed twice", async (t) => {
   const folder = temporaryFolder(t);
   const [link, target] = [join(folder, "link"), join(folder, "target")];
   symlinkSync("middle", link);
@@ -90,7 +90,7 @@ test("an export follows symbolic links, also when it is resumed twice", async (t
 });
 
 test(
-  "an export does not replace the file behind a descriptor",
+  "an export refuses a symlink to /dev/fd instead of replacing the open file",
   { skip: process.platform === "linux" ? false : "only on Linux is /dev/fd a folder of links" },
   async (t) => {
     const folder = temporaryFolder(t);

@@ -7,7 +7,7 @@ import fc from "fast-check";
 
 import { describeKey, keyWords } from "../../src/keys/key-argument.ts";
 
-test("a key is printed as bash reads it back, byte for byte", (context) => {
+test("a shell-quoted key round-trips through bash byte for byte", (context) => {
   const keys = fc.sample(fc.uint8Array({ min: 1, minLength: 1, maxLength: 6 }), {
     numRuns: 500,
     seed: 7,
@@ -28,7 +28,7 @@ test("a key is printed as bash reads it back, byte for byte", (context) => {
   );
 });
 
-test("a key that is plain text stands in quotes, every other as it is typed", () => {
+test("messages show a plain-text key in double quotes, and other keys with shell escapes", () => {
   for (const [key, told, typed] of [
     ["hello", '"hello"', "hello"],
     ["grüße 1", '"grüße 1"', "'grüße 1'"],

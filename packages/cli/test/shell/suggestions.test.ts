@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { remedyLines } from "../../src/shell/pasted-steps.ts";
 import { quoteForShell } from "../../src/shell/shell-word.ts";
 
-test("each remedy and each note has its own line, and a quoted key stays whole", () => {
+test("error output puts each remedy and note on its own line, without splitting a quoted key", () => {
   assert.deepEqual(remedyLines(["quorate get 'a   (b)'   (stale)", "quorate get 'a   (b)'"]), [
     "  try:  quorate get 'a   (b)'",
     "          (stale)",
@@ -12,7 +12,7 @@ test("each remedy and each note has its own line, and a quoted key stays whole",
   ]);
 });
 
-test("quoting protects a word from zsh's = and from history expansion", () => {
+test("shell quoting prevents zsh's = expansion and history expansion", () => {
   assert.deepEqual(["=ls", "a:=ls", "n1=a:1", "\n'!x"].map(quoteForShell), [
     "'=ls'",
     "'a:=ls'",

@@ -12,7 +12,7 @@ import { LocalQuorate } from "./local-quorate.ts";
 
 const PATIENT = ["--timeout", "60s"];
 
-test("archive needs only the backup role, serves its metrics, and trusts no node without a quorum", async (t) => {
+test("quorate archive runs with the backup role, serves metrics, and cannot read entries without a quorum", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const inHome = (name: string): string => join(quorate.stateHome, name);
   await quorate.up("-n", "2", "--secure");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("bench failover: a cut deposes the leader, a killed node comes back, and nothing stays", async (context) => {
+test("bench failover: partitions the leader or kills a follower, then leaves a healthy cluster and no keys", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
   const failOver = async (flag: string) => {

@@ -163,7 +163,7 @@ async function moveToTls(
   return [plaintext, secure];
 }
 
-test(`${PAGE}: a cluster moves to TLS and rotates its key under a writer, and loses nothing`, async (t) => {
+test(`${PAGE}: a cluster moves to TLS and rotates its key without losing concurrent writes`, async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const operator = new Operator(cluster);
   const [plaintext, writer] = await moveToTls(t, cluster, operator);

@@ -131,7 +131,7 @@ function assertRefused({ code, output, errors }: Ended, why: RegExp): void {
   );
 }
 
-test("launcher: it prefers the named Node.js, then one beside the package, then the machine's", async (context) => {
+test("launcher: prefers QUORATE_NODEJS, then a Node.js in node_modules, then the Node.js on the PATH", async (context) => {
   const machine = await Machine.prepare(context);
   machine.write(`.cache/quorate/node-${VERSION}/${PACKAGE}/bin/node`, nodeCalled("kept", VERSION));
   assert.deepEqual(await machine.quorate(), ranOn("kept"));
@@ -151,7 +151,7 @@ test("launcher: it prefers the named Node.js, then one beside the package, then 
   assert.equal(machine.downloads, 0);
 });
 
-test("launcher: a Node.js on the PATH that cannot run is skipped, or reported if it is the only one", async (context) => {
+test("launcher: skips a broken Node.js on the PATH, or reports the error if there is no other Node.js", async (context) => {
   const machine = await Machine.prepare(context);
   const broken = dirname(machine.write("node_modules/.bin/node", MISSING_LIBRARY));
   fs.symlinkSync("/bin/sh", join(broken, "sh"));
@@ -162,7 +162,7 @@ test("launcher: a Node.js on the PATH that cannot run is skipped, or reported if
   assert.match(errors, /libatomic\.so\.1.*package libatomic1/su);
 });
 
-test("launcher: two commands download at once from the project's registry, and a third does not", async (context) => {
+test("launcher: two concurrent Node.js downloads both succeed, and a later command uses the cache", async (context) => {
   const machine = await Machine.prepare(context);
   const abandoned = dirname(machine.write(`.cache/quorate/node-${VERSION}/unfinished-1/part`, ""));
   fs.utimesSync(abandoned, 0, 0);
@@ -176,7 +176,7 @@ test("launcher: two commands download at once from the project's registry, and a
   assert.equal(machine.downloads, 2);
 });
 
-test("launcher: a download that is forbidden, fails or was altered leaves nothing behind", async (context) => {
+test("launcher: a forbidden, failed or tampered Node.js download leaves nothing in the cache", async (context) => {
   const machine = await Machine.prepare(context);
   assertRefused(
     await machine.quorate({ QUORATE_NO_DOWNLOAD: "1" }),
@@ -194,7 +194,7 @@ test("launcher: a download that is forbidden, fails or was altered leaves nothin
   assert.deepEqual(fs.readdirSync(machine.cache), []);
 });
 
-test("launcher: a download that does not run on this machine is not repeated", async (context) => {
+test("launcher: a downloaded Node.js that cannot run on this machine is not downloaded again", async (context) => {
   const machine = await Machine.prepare(context);
   machine.pin(machine.publish(MISSING_LIBRARY));
   assertRefused(await machine.quorate(), /does not run here.*apt-get install libatomic1/su);
@@ -202,7 +202,7 @@ test("launcher: a download that does not run on this machine is not repeated", a
   assert.equal(machine.downloads, 1);
 });
 
-test("launcher: it downloads the Node.js of the lockfile, on which the tests run", () => {
+test("launcher: the pinned Node.js versions and checksums match the lockfile", () => {
   const read = (file: string): string => fs.readFileSync(join(REPOSITORY, file), "utf8");
   const locked = read("pnpm-lock.yaml").matchAll(
     /^ {2}(node-[\w-]+-(?:x64|arm64))@(.*):\n.*integrity: (.*)\}/gmu,

@@ -18,7 +18,7 @@ true
 1 0
 `;
 
-test("docs/reference/client.md: its examples run one after the other, print what they say, and run again", async (context) => {
+test("docs/reference/client.md: the examples print the expected output, twice in a row on one cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const [beginning = "", ...examples] = programsOf("docs/reference/client.md");

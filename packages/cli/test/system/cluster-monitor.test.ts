@@ -9,7 +9,7 @@ function takeTime(): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
 }
 
-test("ClusterMonitor: hears every node, even if building a report takes longer than their next updates", async (t) => {
+test("ClusterMonitor: receives every node's status even if updates arrive faster than reports are built", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   await quorate.up();
   const endpoints = [0, 1, 2].map((offset) => `127.0.0.1:${quorate.basePort + offset}`);

@@ -55,7 +55,7 @@ const SHELLS: Readonly<Record<string, (script: string, words: readonly string[])
 for (const [shell, commandFor] of Object.entries(SHELLS)) {
   const isHere = spawnSync(shell, ["-c", "true"]).status === 0;
   test(
-    `${shell}: completes commands, flags, clusters and nodes, and runs nothing that is typed`,
+    `${shell}: completes commands, flags, clusters and nodes without executing the typed text`,
     {
       skip: isHere ? false : `${shell} is not installed`,
     },

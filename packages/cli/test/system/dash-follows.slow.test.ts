@@ -29,29 +29,37 @@ async function writeAndFind(terminal: Tmux, value: string): Promise<void> {
   terminal.press("1");
 }
 
-test("dash: follows a rebuild, on the same ports and on others", { skip }, async (context) => {
-  const quorate = await LocalQuorate.prepare(context);
-  await quorate.up("--nodes", "1");
-  const terminal = startDash(context, quorate);
-  await writeAndFind(terminal, "first");
-  for (const port of [quorate.basePort, quorate.basePort + 1]) {
-    await quorate.succeed("down", "--purge", "--yes");
-    await terminal.shows(/UNREACHABLE/u);
-    await quorate.succeed("up", "--nodes", "1", "--base-port", String(port));
-    await writeAndFind(terminal, `port${port}`);
-  }
-});
+test(
+  "dash: reconnects to a recreated cluster, on the same or different ports",
+  { skip },
+  async (context) => {
+    const quorate = await LocalQuorate.prepare(context);
+    await quorate.up("--nodes", "1");
+    const terminal = startDash(context, quorate);
+    await writeAndFind(terminal, "first");
+    for (const port of [quorate.basePort, quorate.basePort + 1]) {
+      await quorate.succeed("down", "--purge", "--yes");
+      await terminal.shows(/UNREACHABLE/u);
+      await quorate.succeed("up", "--nodes", "1", "--base-port", String(port));
+      await writeAndFind(terminal, `port${port}`);
+    }
+  },
+);
 
-test("dash: outlives the only node that it was given", { skip }, async (context) => {
-  const quorate = await LocalQuorate.prepare(context);
-  await quorate.up("--nodes", "1");
-  const terminal = startDash(context, quorate, "--endpoints", `127.0.0.1:${quorate.basePort}`);
-  await writeAndFind(terminal, "first");
-  await quorate.succeed("add-node");
-  await terminal.shows(/2\/2 up/u);
-  await quorate.succeed("remove-node", "n1");
-  await terminal.shows(/▸ n2/u);
-  await writeAndFind(terminal, "second");
-  terminal.press("H", "y");
-  await terminal.shows(/^ · .*(?:heal|fault)/imu);
-});
+test(
+  "dash: keeps working after the only node in --endpoints is removed",
+  { skip },
+  async (context) => {
+    const quorate = await LocalQuorate.prepare(context);
+    await quorate.up("--nodes", "1");
+    const terminal = startDash(context, quorate, "--endpoints", `127.0.0.1:${quorate.basePort}`);
+    await writeAndFind(terminal, "first");
+    await quorate.succeed("add-node");
+    await terminal.shows(/2\/2 up/u);
+    await quorate.succeed("remove-node", "n1");
+    await terminal.shows(/▸ n2/u);
+    await writeAndFind(terminal, "second");
+    terminal.press("H", "y");
+    await terminal.shows(/^ · .*(?:heal|fault)/imu);
+  },
+);

@@ -32,12 +32,12 @@ async function assertRestored(terminal: Tmux, exitCode: number): Promise<void> {
   assert.deepEqual(terminal.pane(), { isAlternate: false, isCursorShown: true, hasMouse: false });
 }
 
-test("dash: on one cluster of three", async (context) => {
+test("dash: end-to-end tests against a real three-node cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
 
   await context.test(
-    "dash: --once draws the same off a terminal, with a node down, and exits 0",
+    "dash --once: without a terminal, prints a plain frame that shows a down node, and exits 0",
     async () => {
       await quorate.succeed("kill", "n3");
       // If n3 was the leader, the others have an election first.
@@ -60,7 +60,7 @@ test("dash: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "dash: redraws at every size; SIGTERM in the middle of the prompt restores the terminal, exit code 143",
+    "dash: redraws on resize, and restores the terminal when SIGTERM arrives during a prompt",
     { skip },
     async (inner) => {
       const terminal = await startDash(inner, quorate);
@@ -81,7 +81,7 @@ test("dash: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "dash: an error while drawing restores the terminal and is told",
+    "dash: after an error while drawing, restores the terminal and prints the error",
     { skip },
     async (inner) => {
       const program = fileURLToPath(new URL("./crashing-dash.ts", import.meta.url));
@@ -95,7 +95,7 @@ test("dash: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "dash: kills, partitions, heals, rewinds and quits; shows entries and keys at a click",
+    "dash: keyboard and mouse can browse data, inject faults and rewind on a real cluster",
     { skip },
     async (inner) => {
       await quorate.succeed("put", "colour", "teal");
@@ -138,7 +138,7 @@ test("dash: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "dash: x and y kill a node, r starts it, p pauses and resumes it, w writes, q leaves all running",
+    "dash: the key bindings for kill, start, pause and write act on real nodes, which outlive the dashboard",
     { skip },
     async (inner) => {
       const terminal = await startDash(inner, quorate);
@@ -174,7 +174,7 @@ test("dash: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "dash: shows a leader; after its SIGKILL that it is down and who leads",
+    "dash: after the leader gets SIGKILL, shows that node as down and shows the new leader",
     { skip },
     async (inner) => {
       const terminal = await startDash(inner, quorate);
@@ -202,7 +202,7 @@ test("dash: on one cluster of three", async (context) => {
   );
 });
 
-test("dash: --once without any node exits 4", async (context) => {
+test("dash --once: exits 4 if no node is reachable", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   const address = `127.0.0.1:${quorate.basePort}`;
   const { stdout } = await quorate.fail(4, "--endpoints", address, "dash", "--once");

@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("data: refuses a running node, examines a killed one, and exits with 8 on damage", async (context) => {
+test("quorate data: refuses a running node's directory, inspects a stopped node's, and exits 8 on damage", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1", "--secure");
   await quorate.succeed("put", "a", "1");

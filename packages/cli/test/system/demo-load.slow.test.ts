@@ -11,7 +11,7 @@ import { HAS_TMUX, Tmux } from "./tmux.ts";
 const skip = HAS_TMUX ? false : "tmux is not installed: no terminal to draw on";
 
 test(
-  "dash: the demo load survives a failover and fills a picture's graphs; its keys go when it stops or the dashboard quits",
+  "dash: the demo load survives a failover, and its keys are deleted when it stops or the dashboard quits",
   { skip },
   async (context) => {
     const quorate = await LocalQuorate.prepare(context);

@@ -14,7 +14,7 @@ import { LocalQuorate } from "./local-quorate.ts";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 
-test("etcd's API on a local cluster", async (t) => {
+test("a local cluster serves the etcd API", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 20);
   const etcdPort = quorate.basePort + 10;
   const urlOf = (offset: number): string => `http://127.0.0.1:${etcdPort + offset}`;
@@ -24,21 +24,24 @@ test("etcd's API on a local cluster", async (t) => {
   using target = new etcd.EtcdClient(urlOf(0));
   const success = Array.from({ length: 200 }, () => ({ requestRange: { key: bytes("absent") } }));
 
-  await t.test("up: a port that is taken is named, with a way around it", async () => {
-    await using squatter = createServer().listen(etcdPort, "127.0.0.1");
-    await once(squatter, "listening");
-    const { stderr } = await quorate.fail(
-      9,
-      "up",
-      "--base-port",
-      `${quorate.basePort}`,
-      ...withEtcd,
-    );
-    assert.match(stderr, /for etcd's API.*--etcd-base-port \d+/su);
-    assert.match(await quorate.up("-n", "1", "--etcd-base-port", `${etcdPort + 5}`), /ETCDCTL_/u);
-  });
+  await t.test(
+    "up: reports an etcd API port that is in use, and suggests another --etcd-base-port",
+    async () => {
+      await using squatter = createServer().listen(etcdPort, "127.0.0.1");
+      await once(squatter, "listening");
+      const { stderr } = await quorate.fail(
+        9,
+        "up",
+        "--base-port",
+        `${quorate.basePort}`,
+        ...withEtcd,
+      );
+      assert.match(stderr, /for etcd's API.*--etcd-base-port \d+/su);
+      assert.match(await quorate.up("-n", "1", "--etcd-base-port", `${etcdPort + 5}`), /ETCDCTL_/u);
+    },
+  );
 
-  await t.test("up: the ports move only while the cluster is down", async () => {
+  await t.test("up: the etcd API ports can be changed only while the cluster is down", async () => {
     assert.match((await quorate.fail(9, "up", ...withEtcd)).stderr, /quorate down/u);
     await quorate.succeed("down");
     const output = await quorate.succeed("up", ...withEtcd, "--max-txn-ops", "200");
@@ -48,7 +51,7 @@ test("etcd's API on a local cluster", async (t) => {
   });
 
   await t.test(
-    "up: --max-txn-ops reaches the nodes, and changes only while they are down",
+    "up: --max-txn-ops applies to the nodes, and can be changed only while they are down",
     async () => {
       assert.equal((await target.call("Txn", { success })).responses.length, 200);
       const { stderr } = await quorate.fail(9, "up", "--max-txn-ops", "300");
@@ -86,36 +89,42 @@ test("etcd's API on a local cluster", async (t) => {
     assert.match((await quorate.fail(4, "import", url, "--timeout", "200ms")).stderr, /etcd/u);
   });
 
-  await t.test("import: a lease that ends meanwhile costs only its own keys", async () => {
-    await using client = new QuorateClient({ endpoints: [`127.0.0.1:${quorate.basePort}`] });
-    const writer = new KeyWriter(client, { ifAbsent: false });
-    for (const [line, lease] of [null, "dead", "ffffffffffffff01"].entries()) {
-      const [key, value] = [bytes(`batch/${line}`), bytes("")];
-      await writer.add({ kind: "key", key, value, line, lease, isLeased: lease !== null });
-    }
-    await writer.end();
-    const { kvs } = await client.list({ prefix: "batch/" });
-    assert.deepEqual(
-      [writer.expired, kvs.map(({ lease }) => lease)],
-      [1, [null, "ffffffffffffff01"]],
-    );
-  });
+  await t.test(
+    "import: if a lease expires during the import, only that lease's keys are skipped",
+    async () => {
+      await using client = new QuorateClient({ endpoints: [`127.0.0.1:${quorate.basePort}`] });
+      const writer = new KeyWriter(client, { ifAbsent: false });
+      for (const [line, lease] of [null, "dead", "ffffffffffffff01"].entries()) {
+        const [key, value] = [bytes(`batch/${line}`), bytes("")];
+        await writer.add({ kind: "key", key, value, line, lease, isLeased: lease !== null });
+      }
+      await writer.end();
+      const { kvs } = await client.list({ prefix: "batch/" });
+      assert.deepEqual(
+        [writer.expired, kvs.map(({ lease }) => lease)],
+        [1, [null, "ffffffffffffff01"]],
+      );
+    },
+  );
 
-  await t.test("a new node has the API too, even after cluster.json was lost", async () => {
-    rmSync(join(quorate.stateHome, "quorate/demo/cluster.json"));
-    await quorate.succeed("add-node");
-    using added = new etcd.EtcdClient(urlOf(1));
-    assert.equal((await added.call("Range", { key: bytes("greeting") })).count, 1);
-    assert.equal((await added.call("Txn", { success })).responses.length, 200);
-    const etcdEndpoints = [urlOf(0), urlOf(1)];
-    assert.partialDeepStrictEqual(await json("status"), { etcdEndpoints });
-    const remote = await json("status", "--endpoints", `127.0.0.1:${quorate.basePort}`);
-    assert.partialDeepStrictEqual(remote, { etcdEndpoints });
-    const nodes = etcdEndpoints.map((etcdEndpoint) => ({ etcdEndpoint }));
-    assert.partialDeepStrictEqual(await json("ps"), { clusters: [{ nodes }] });
-  });
+  await t.test(
+    "an added node also serves the etcd API, even after cluster.json was lost",
+    async () => {
+      rmSync(join(quorate.stateHome, "quorate/demo/cluster.json"));
+      await quorate.succeed("add-node");
+      using added = new etcd.EtcdClient(urlOf(1));
+      assert.equal((await added.call("Range", { key: bytes("greeting") })).count, 1);
+      assert.equal((await added.call("Txn", { success })).responses.length, 200);
+      const etcdEndpoints = [urlOf(0), urlOf(1)];
+      assert.partialDeepStrictEqual(await json("status"), { etcdEndpoints });
+      const remote = await json("status", "--endpoints", `127.0.0.1:${quorate.basePort}`);
+      assert.partialDeepStrictEqual(remote, { etcdEndpoints });
+      const nodes = etcdEndpoints.map((etcdEndpoint) => ({ etcdEndpoint }));
+      assert.partialDeepStrictEqual(await json("ps"), { clusters: [{ nodes }] });
+    },
+  );
 
-  await t.test("--fresh keeps the API where its clients expect it", async () => {
+  await t.test("up --fresh keeps the etcd API on the same ports", async () => {
     const fresh = await quorate.up("--fresh", "-y", "-n", "1", "-o", "json");
     assert.partialDeepStrictEqual(JSON.parse(fresh), { etcdEndpoints: [urlOf(0)] });
   });

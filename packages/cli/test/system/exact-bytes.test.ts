@@ -12,7 +12,7 @@ const LAUNCHER = `
   process.exitCode = spawnSync(process.execPath, [program, ...args], { stdio: "inherit" }).status;
 `;
 
-test("keys and values that are no UTF-8 keep their bytes from the shell on", async (context) => {
+test("non-UTF-8 keys and values passed as shell arguments are stored byte for byte", async (context) => {
   if (!existsSync("/proc/self/cmdline")) {
     context.skip("only /proc has the bytes");
     return;

@@ -70,7 +70,7 @@ const isProgram = (name: string): boolean => name.endsWith(".ts") && name !== "l
 
 // Rules: S30
 for (const file of readdirSync(EXAMPLES).filter(isProgram)) {
-  test(`docs/examples/${file}: runs as it stands, on its own cluster`, async () => {
+  test(`docs/examples/${file}: runs unmodified and prints the expected output`, async () => {
     assert.deepEqual(await runFile(join(EXAMPLES, file)), [0, "", PRINTED[file]]);
   });
 
@@ -87,13 +87,13 @@ test("an example also runs when it is piped to node --input-type", () => {
   assert.equal(printed.toString(), PRINTED["configuration.ts"]);
 });
 
-test("docs/guides/embedding.md: a cluster for a test answers, and leaves nothing that keeps a process alive", async (context) => {
+test("docs/guides/embedding.md: the test cluster example serves a read and lets the process exit", async (context) => {
   const [source = ""] = programsOf("docs/guides/embedding.md");
   const asked = `${source}\nconsole.log((await cluster.client.get("greeting")).found.text());`;
   assert.deepEqual(await runApplication(context, asked, 0), [0, "", "hello\n"]);
 });
 
-test("docs/guides/embedding.md: its failover test passes as plain JavaScript", async (context) => {
+test("docs/guides/embedding.md: the failover test example passes as plain JavaScript", async (context) => {
   const file = join(packageFolder(context), "failover.mjs");
   const [, source = ""] = programsOf("docs/guides/embedding.md");
   // Otherwise it would report to the runner of this test, in that runner's binary format.
@@ -103,7 +103,7 @@ test("docs/guides/embedding.md: its failover test passes as plain JavaScript", a
   assert.match(printed, /pass 1/u);
 });
 
-test("docs/guides/embedding.md: the members of a service start, stop, and start again on their data", async (context) => {
+test("docs/guides/embedding.md: three embedded nodes start, stop and restart with their data", async (context) => {
   const { basePort, stateHome } = await LocalQuorate.prepare(context, 3);
   const [, , source = "", ...others] = programsOf("docs/guides/embedding.md");
   assert.deepEqual(others, [], "a new example needs a test");
@@ -125,12 +125,12 @@ test("docs/guides/embedding.md: the members of a service start, stop, and start 
   }
 });
 
-test("docs/guides/installing.md: its import finds the library", async (context) => {
+test("docs/guides/installing.md: the example import resolves to the client library", async (context) => {
   const source = `${programsOf("docs/guides/installing.md").join("")}console.log(QuorateClient.name !== "");`;
   assert.deepEqual(await runApplication(context, source, 0), [0, "", "true\n"]);
 });
 
-test("docs/guides/users.md: its program adds a user with a role", async (context) => {
+test("docs/guides/users.md: the example program adds a user with a role", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1", "--secure");
   const [key = ""] = globSync(join(quorate.stateHome, "quorate/*/cluster.key"));
@@ -139,7 +139,7 @@ test("docs/guides/users.md: its program adds a user with a role", async (context
   assert.match(await quorate.succeed("user", "get", "billing"), /begin with "billing\/"/u);
 });
 
-test("the manual has no page whose programs no test runs", () => {
+test("every manual page with example programs is covered by a test", () => {
   assert.deepEqual(PAGES.filter((page) => programsOf(page).length > 0).toSorted(), [
     "README.md",
     "docs/guides/embedding.md",

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { failoverRecording, replayOf } from "../playback/recorded-failover.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("dash --explain and the report give the steps of a recorded failover", async (context) => {
+test("dash --explain and quorate report list the steps of a recorded failover", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   const [file, page] = [join(quorate.stateHome, "run.jsonl"), join(quorate.stateHome, "run.html")];
   writeFileSync(file, failoverRecording());

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("aimed faults, why and doctor: on one cluster of five", async (t) => {
+test("quorate why and quorate doctor diagnose faults injected into a five-node cluster", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 5);
   await quorate.up("--nodes", "5");
   const says = (pattern: RegExp, ...words: string[]) =>
@@ -17,7 +17,7 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
   };
 
   await t.test(
-    "faults show in status and events, doctor measures them, and heal ends them",
+    "injected link and disk faults appear in status, logs and doctor, and heal removes them",
     async () => {
       assert.match(
         await quorate.succeed(
@@ -47,20 +47,23 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
     },
   );
 
-  await t.test("what cannot be meant is refused", async () => {
-    for (const line of [
-      "link n1 n2",
-      "link n1 n1 --drop 5%",
-      "link n1 n2 --drop 0.1",
-      "disk n1 --full --fail",
-      "gate n1 drop",
-      "gate n1 drop --send Put",
-    ]) {
-      await quorate.fail(2, ...line.split(" "));
-    }
-  });
+  await t.test(
+    "the link, disk and gate commands exit 2 for missing or contradictory arguments",
+    async () => {
+      for (const line of [
+        "link n1 n2",
+        "link n1 n1 --drop 5%",
+        "link n1 n2 --drop 0.1",
+        "disk n1 --full --fail",
+        "gate n1 drop",
+        "gate n1 drop --send Put",
+      ]) {
+        await quorate.fail(2, ...line.split(" "));
+      }
+    },
+  );
 
-  await t.test("why no-leader: every disk is full", async () => {
+  await t.test("quorate why no-leader: names full disks as the cause", async () => {
     await quorate.succeed("disk", "all", "--full");
     await until("a write meets the disks", async () => {
       await quorate.run(["put", "a", "1", "--timeout", "300ms"]);
@@ -76,7 +79,7 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
   });
 
   await t.test(
-    "a gate crashes a node at its message, and a failing disk ends another",
+    "quorate gate crashes a node at a chosen message, and disk --fail makes a node exit",
     async () => {
       await quorate.succeed("gate", "n5", "crash", "--send", "AppendEntriesReply", "--index", "1");
       await quorate.succeed(
@@ -100,7 +103,7 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
     },
   );
 
-  await t.test("why no-leader: a one-way cut", async () => {
+  await t.test("quorate why no-leader: names a one-way partition as the cause", async () => {
     await quorate.succeed("partition", "n3", "--one-way");
     await says(
       /^✗ There is no leader\.\n1\. a one-way partition: messages from n3 do not reach n1, n2.*\n.*heal/u,
@@ -110,12 +113,15 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
     await quorate.succeed("heal");
   });
 
-  await t.test("why no-leader: three of five are down", async () => {
-    await quorate.succeed("kill", "n3");
-    await says(
-      /^✗ There is no leader\.\n1\. n3, n4 and n5 are down.*\n.*start n3 n4 n5[^]*has 2 of the 3 pre-votes/u,
-      "why",
-      "no-leader",
-    );
-  });
+  await t.test(
+    "quorate why no-leader: names the three of five nodes that are down as the cause",
+    async () => {
+      await quorate.succeed("kill", "n3");
+      await says(
+        /^✗ There is no leader\.\n1\. n3, n4 and n5 are down.*\n.*start n3 n4 n5[^]*has 2 of the 3 pre-votes/u,
+        "why",
+        "no-leader",
+      );
+    },
+  );
 });

@@ -33,56 +33,65 @@ function databaseOf(dataDirectory: string): string {
   return join(dataDirectory, found);
 }
 
-test("the first cluster: from up to a leader's death and back, nothing acknowledged is lost", async (context) => {
+test("a local cluster loses no acknowledged write through leader kills and restarts", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
 
-  await context.test("up: three nodes and one leader, all at one commit index", async () => {
-    const printed = await quorate.up();
-    assert.match(printed, /✓ n\d leads term \d+ after .* 3\/3 up; one more loss is safe/u);
-    assert.match(printed, /NODE +ROLE +TERM +COMMIT +ADDRESS +PID +DATA/u);
-    const status = await quorate.status();
-    assert.equal(status.health, "healthy");
-    assert.equal(status.members.length, 3);
-    // A new leader still upgrades the store and begins an epoch.
-    await until("one commit index", async () => {
-      const { members } = await quorate.status();
-      return new Set(members.map(({ commitIndex }) => commitIndex)).size === 1;
-    });
-    assert.equal(status.members.filter(({ role }) => role === "leader").length, 1);
-  });
+  await context.test(
+    "up: starts three nodes that elect one leader and reach the same commit index",
+    async () => {
+      const printed = await quorate.up();
+      assert.match(printed, /✓ n\d leads term \d+ after .* 3\/3 up; one more loss is safe/u);
+      assert.match(printed, /NODE +ROLE +TERM +COMMIT +ADDRESS +PID +DATA/u);
+      const status = await quorate.status();
+      assert.equal(status.health, "healthy");
+      assert.equal(status.members.length, 3);
+      // A new leader still upgrades the store and begins an epoch.
+      await until("one commit index", async () => {
+        const { members } = await quorate.status();
+        return new Set(members.map(({ commitIndex }) => commitIndex)).size === 1;
+      });
+      assert.equal(status.members.filter(({ role }) => role === "leader").length, 1);
+    },
+  );
 
-  await context.test("put, get, del: values byte for byte, a missing key exits 3", async () => {
-    assert.equal(await quorate.succeed("put", "hello", "world"), "OK\n");
-    assert.equal(await quorate.succeed("get", "hello"), "world\n");
-    const bytes = Uint8Array.from({ length: 256 }, (_unused, value) => value);
-    assert.equal((await quorate.run(["put", "bytes", "-"], bytes)).code, 0);
-    const read = JSON.parse(await quorate.succeed("get", "bytes", "-o", "json")) as DatabaseRow;
-    assert.deepEqual(read["value"], { base64: Buffer.from(bytes).toString("base64") });
-    assert.equal(await quorate.succeed("get", "hello", "--value-only"), "world");
-    assert.equal(await quorate.succeed("del", "bytes"), "deleted 1\n");
-    assert.equal(await quorate.succeed("del", "bytes"), "deleted 0\n");
-    const missing = await quorate.fail(3, "get", "bytes");
-    assert.equal(missing.stdout, "");
-    assert.match(missing.stderr, /key "bytes" not found/u);
-  });
+  await context.test(
+    "put, get and del: values round-trip byte for byte, and get exits 3 for a missing key",
+    async () => {
+      assert.equal(await quorate.succeed("put", "hello", "world"), "OK\n");
+      assert.equal(await quorate.succeed("get", "hello"), "world\n");
+      const bytes = Uint8Array.from({ length: 256 }, (_unused, value) => value);
+      assert.equal((await quorate.run(["put", "bytes", "-"], bytes)).code, 0);
+      const read = JSON.parse(await quorate.succeed("get", "bytes", "-o", "json")) as DatabaseRow;
+      assert.deepEqual(read["value"], { base64: Buffer.from(bytes).toString("base64") });
+      assert.equal(await quorate.succeed("get", "hello", "--value-only"), "world");
+      assert.equal(await quorate.succeed("del", "bytes"), "deleted 1\n");
+      assert.equal(await quorate.succeed("del", "bytes"), "deleted 0\n");
+      const missing = await quorate.fail(3, "get", "bytes");
+      assert.equal(missing.stdout, "");
+      assert.match(missing.stderr, /key "bytes" not found/u);
+    },
+  );
 
-  await context.test("kill leader --wait: names the next leader and the time", async () => {
-    const before = await quorate.status();
-    const printed = await quorate.succeed("kill", "leader", "--wait");
-    assert.match(
-      printed,
-      new RegExp(
-        `^Killed ${before.leader} \\(leader of term ${before.term}, pid \\d+, SIGKILL\\)`,
-        "u",
-      ),
-    );
-    const next = /✓ (?<id>n\d) leads term (?<term>\d+) after [\d.]+ m?s\. 2\/3 up/u.exec(printed);
-    assert.ok(next?.groups !== undefined, printed);
-    assert.notEqual(next.groups["id"], before.leader);
-    assert.ok(Number(next.groups["term"]) > Number(before.term));
-    assert.ok(printed.includes(`Undo: npx quorate start ${before.leader}`));
-    assert.equal(await quorate.succeed("get", "hello"), "world\n");
-  });
+  await context.test(
+    "kill leader --wait: prints the new leader and the failover time",
+    async () => {
+      const before = await quorate.status();
+      const printed = await quorate.succeed("kill", "leader", "--wait");
+      assert.match(
+        printed,
+        new RegExp(
+          `^Killed ${before.leader} \\(leader of term ${before.term}, pid \\d+, SIGKILL\\)`,
+          "u",
+        ),
+      );
+      const next = /✓ (?<id>n\d) leads term (?<term>\d+) after [\d.]+ m?s\. 2\/3 up/u.exec(printed);
+      assert.ok(next?.groups !== undefined, printed);
+      assert.notEqual(next.groups["id"], before.leader);
+      assert.ok(Number(next.groups["term"]) > Number(before.term));
+      assert.ok(printed.includes(`Undo: npx quorate start ${before.leader}`));
+      assert.equal(await quorate.succeed("get", "hello"), "world\n");
+    },
+  );
 
   await context.test("dash --once: draws the new leader and the killed node", async () => {
     // On a busy machine, a node may miss the second that the command waits for it.
@@ -104,7 +113,7 @@ test("the first cluster: from up to a leader's death and back, nothing acknowled
     assert.equal(await quorate.succeed("start"), "No node is down.\n");
   });
 
-  await context.test("kill all, start all: nothing is lost", async () => {
+  await context.test("no data is lost when all nodes are killed and restarted", async () => {
     await quorate.succeed("kill", "all");
     assert.deepEqual(quorate.livingProcesses(), []);
     const unreachable = await quorate.fail(4, "get", "hello", "--timeout", "500ms");
@@ -116,7 +125,7 @@ test("the first cluster: from up to a leader's death and back, nothing acknowled
   });
 
   await context.test(
-    "two of three down: put gives up after its timeout, exits 5 and names them",
+    "with two of three nodes down, put times out with exit code 5 and names the down nodes",
     async () => {
       await quorate.succeed("kill", "follower", "follower");
       // A leader that has not yet noticed may take one proposal: of that one nobody can tell.
@@ -138,70 +147,90 @@ test("the first cluster: from up to a leader's death and back, nothing acknowled
     },
   );
 
-  await context.test("a paused leader: never a false success, and the others go on", async () => {
-    const { leader } = await quorate.status();
-    assert.ok(leader !== null);
-    const address = quorate.runFile(leader).address;
-    await quorate.succeed("pause", "leader");
-    const toPaused = ["put", "paused", "1", "--endpoints", address, "--timeout", "1s"];
-    const { code } = await quorate.run(toPaused);
-    assert.ok(code === 5 || code === 6, `exit ${code}`);
-    const status = await quorate.status();
-    assert.equal(status.members.find(({ id }) => id === leader)?.health, "paused");
-    assert.match(await quorate.succeed("start"), new RegExp(`${leader} is paused, not down`, "u"));
-    await quorate.succeed("put", "by-the-others", "1");
-    await quorate.succeed("resume");
-    await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
-    assert.equal(await quorate.succeed("get", "by-the-others"), "1\n");
-  });
+  await context.test(
+    "a put sent to a paused leader fails, while the other nodes keep accepting writes",
+    async () => {
+      const { leader } = await quorate.status();
+      assert.ok(leader !== null);
+      const address = quorate.runFile(leader).address;
+      await quorate.succeed("pause", "leader");
+      const toPaused = ["put", "paused", "1", "--endpoints", address, "--timeout", "1s"];
+      const { code } = await quorate.run(toPaused);
+      assert.ok(code === 5 || code === 6, `exit ${code}`);
+      const status = await quorate.status();
+      assert.equal(status.members.find(({ id }) => id === leader)?.health, "paused");
+      assert.match(
+        await quorate.succeed("start"),
+        new RegExp(`${leader} is paused, not down`, "u"),
+      );
+      await quorate.succeed("put", "by-the-others", "1");
+      await quorate.succeed("resume");
+      await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
+      assert.equal(await quorate.succeed("get", "by-the-others"), "1\n");
+    },
+  );
 
-  await context.test("stop, restart, move-leader: leadership goes where it is told", async () => {
-    const before = await quorate.status();
-    const follower = before.members.find(({ id }) => id !== before.leader)?.id ?? "";
-    assert.match(
-      await quorate.succeed("move-leader", follower),
-      new RegExp(`✓ ${follower} leads`, "u"),
-    );
-    await quorate.succeed("restart", "leader");
-    await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
-    assert.match(await quorate.succeed("stop", "n2"), /^Stopped n2 \(pid \d+\)\.\n$/u);
-    assert.equal(quorate.runFile("n2").lastExit?.reason, "SIGTERM by quorate stop");
-    assert.equal(await quorate.succeed("get", "hello"), "world\n");
-  });
+  await context.test(
+    "move-leader transfers leadership to the given node, and restart and stop keep the data",
+    async () => {
+      const before = await quorate.status();
+      const follower = before.members.find(({ id }) => id !== before.leader)?.id ?? "";
+      assert.match(
+        await quorate.succeed("move-leader", follower),
+        new RegExp(`✓ ${follower} leads`, "u"),
+      );
+      await quorate.succeed("restart", "leader");
+      await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
+      assert.match(await quorate.succeed("stop", "n2"), /^Stopped n2 \(pid \d+\)\.\n$/u);
+      assert.equal(quorate.runFile("n2").lastExit?.reason, "SIGTERM by quorate stop");
+      assert.equal(await quorate.succeed("get", "hello"), "world\n");
+    },
+  );
 
-  await context.test("a stopped node's database: any SQLite tool reads term, vote and log", () => {
-    const path = databaseOf(join(quorate.nodeDirectory("n2"), "data"));
-    const database = openDatabase(path);
-    const rows = (sql: string): DatabaseRow[] => database.prepare(sql).all();
-    const [hardState] = rows("SELECT currentTerm, votedFor FROM hard_state");
-    assert.ok(Number(hardState?.["currentTerm"]) >= 3);
-    assert.match(String(hardState?.["votedFor"]), /^(?:n\d|null)$/u);
-    const log = rows("SELECT idx, term, kind, data FROM log ORDER BY idx");
-    assert.ok(log.length > 5);
-    const indexes = log.map((entry) => Number(entry["idx"]));
-    assert.deepEqual(
-      indexes,
-      indexes.map((_index, offset) => offset + 1),
-    );
-    const puts = log.filter((entry) => Buffer.from(entry["data"] as Uint8Array).includes("world"));
-    assert.equal(puts.length, 1);
-    database.close();
-  });
+  await context.test(
+    "the term, vote and log in a stopped node's database are readable with plain SQLite",
+    () => {
+      const path = databaseOf(join(quorate.nodeDirectory("n2"), "data"));
+      const database = openDatabase(path);
+      const rows = (sql: string): DatabaseRow[] => database.prepare(sql).all();
+      const [hardState] = rows("SELECT currentTerm, votedFor FROM hard_state");
+      assert.ok(Number(hardState?.["currentTerm"]) >= 3);
+      assert.match(String(hardState?.["votedFor"]), /^(?:n\d|null)$/u);
+      const log = rows("SELECT idx, term, kind, data FROM log ORDER BY idx");
+      assert.ok(log.length > 5);
+      const indexes = log.map((entry) => Number(entry["idx"]));
+      assert.deepEqual(
+        indexes,
+        indexes.map((_index, offset) => offset + 1),
+      );
+      const puts = log.filter((entry) =>
+        Buffer.from(entry["data"] as Uint8Array).includes("world"),
+      );
+      assert.equal(puts.length, 1);
+      database.close();
+    },
+  );
 
-  await context.test("logs: what the nodes wrote, for people and raw", async () => {
-    assert.match(await quorate.succeed("logs", "n1", "-n", "3"), /^\d\d:\d\d:\d\d\.\d{3} /u);
-    const raw = await quorate.succeed("logs", "n1", "--raw", "-n", "1");
-    assert.equal(typeof (JSON.parse(raw) as { msg: unknown }).msg, "string");
-    assert.match(await quorate.succeed("logs"), /^n1 .*\n(?:.*\n)*n3 /u);
-  });
+  await context.test(
+    "logs: prints the nodes' logs in readable form, or as JSON with --raw",
+    async () => {
+      assert.match(await quorate.succeed("logs", "n1", "-n", "3"), /^\d\d:\d\d:\d\d\.\d{3} /u);
+      const raw = await quorate.succeed("logs", "n1", "--raw", "-n", "1");
+      assert.equal(typeof (JSON.parse(raw) as { msg: unknown }).msg, "string");
+      assert.match(await quorate.succeed("logs"), /^n1 .*\n(?:.*\n)*n3 /u);
+    },
+  );
 
-  await context.test("a closed pipe: ends the command quietly", () => {
-    const environment = { ...process.env, XDG_STATE_HOME: quorate.stateHome };
-    const pipeline = `"${process.execPath}" "${PROGRAM}" logs -n 10000 --raw 2>&1 | head -n 1`;
-    const printed = execFileSync("sh", ["-c", pipeline], { env: environment, encoding: "utf8" });
-    assert.equal(printed.trim().split("\n").length, 1);
-    assert.doesNotMatch(printed, /EPIPE/u);
-  });
+  await context.test(
+    "a command exits without an EPIPE error when its output pipe is closed",
+    () => {
+      const environment = { ...process.env, XDG_STATE_HOME: quorate.stateHome };
+      const pipeline = `"${process.execPath}" "${PROGRAM}" logs -n 10000 --raw 2>&1 | head -n 1`;
+      const printed = execFileSync("sh", ["-c", pipeline], { env: environment, encoding: "utf8" });
+      assert.equal(printed.trim().split("\n").length, 1);
+      assert.doesNotMatch(printed, /EPIPE/u);
+    },
+  );
 
   await context.test("down --purge: no process and no file is left", async () => {
     const processes = quorate.livingProcesses();

@@ -9,7 +9,7 @@ import { releasedPrograms } from "@quorate/testkit/released-programs";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("a copy of a running cluster: no command on it touches the original", async (context) => {
+test("commands on a copy of a running cluster's folder do not affect the original", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   await quorate.succeed("put", "a", "1");
@@ -29,7 +29,7 @@ test("a copy of a running cluster: no command on it touches the original", async
   assert.deepEqual(quorate.livingProcesses(), [original]);
 });
 
-test("a cluster that is moved while it runs is found, stopped and started at the new place", async (context) => {
+test("a cluster whose folder is renamed while it runs can be listed, stopped and restarted", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   await quorate.succeed("put", "a", "1");
@@ -44,7 +44,7 @@ test("a cluster that is moved while it runs is found, stopped and started at the
 const RELEASED = releasedPrograms();
 
 test(
-  "a cluster of the first release goes on in place and moved; the old command then refuses it",
+  "a cluster from the first release runs under the current CLI, after which the old CLI refuses it",
   { skip: typeof RELEASED === "string" ? RELEASED : false },
   async (context) => {
     assert.ok(typeof RELEASED !== "string");
@@ -74,7 +74,7 @@ test(
 const hasStrace = spawnSync("strace", ["-V"]).status === 0;
 
 test(
-  "a file of the state folder is synced before it takes its name, and its folder afterwards",
+  "replaceFile fsyncs the file before the rename, and the folder after the rename",
   { skip: hasStrace ? false : "strace is not installed" },
   (context) => {
     const folder = temporaryFolder(context);

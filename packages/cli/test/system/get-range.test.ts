@@ -21,7 +21,7 @@ const READS = [
   ],
 ] as const;
 
-test("get: a long range is streamed, and prints what the client lists", async (context) => {
+test("get: streams a long range, and prints the same results as client.list", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   await using client = new QuorateClient({

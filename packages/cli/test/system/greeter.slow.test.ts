@@ -33,7 +33,7 @@ async function ask({ url }: Instance): Promise<Answer> {
   return (await response.json()) as Answer;
 }
 
-test("installed: a service with a registration, a mirror and an election survives a leader kill, a restart of the cluster and its own restart", async (context) => {
+test("the greeter example service survives a leader kill, a cluster restart and its own restart", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
   const endpoints = [0, 1, 2].map((offset) => `127.0.0.1:${quorate.basePort + offset}`);

@@ -32,7 +32,7 @@ const RELEASES = [
 for (const { release, held, refusal } of RELEASES) {
   testWith(
     release,
-    "a secure cluster is upgraded under load, rolled back, upgraded again and finished",
+    "a secure cluster under load is upgraded, rolled back, upgraded again and finalized",
     async (t, released) => {
       const site = await Site.start(t, released.quorated);
       const { nodes } = site;

@@ -10,7 +10,7 @@ function commandsIn(text: string): string[][] {
   );
 }
 
-test("hints: pasted, they work on the cluster that they are about, whichever others there are", async (context) => {
+test("suggested commands act on the right cluster when several local clusters exist", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 2);
   await quorate.up("-n", "1");
   const port = ["--base-port", String(quorate.basePort + 1)];

@@ -12,7 +12,7 @@ import { lookUp } from "../../src/dash/controls/lookups.ts";
 import { driven } from "../dash/driven.ts";
 import { type Ended, runIsolated, TODAY } from "./run-here.ts";
 
-test("history and undo, as commands", async (context) => {
+test("the history, del and revert commands work against a real node", async (context) => {
   await using cluster = await startCluster({ size: 1, settings: { "store-max-bytes": 1_000_000 } });
   const [address = ""] = cluster.endpoints;
   await using client = new QuorateClient({ endpoints: [address], timeoutMs: 30_000 });
@@ -50,18 +50,21 @@ test("history and undo, as commands", async (context) => {
   await client.put("config", "a=1\nb=\u001B[31m3");
   await client.delete("config");
 
-  await context.test("history: one safe line per change, a diff, and exact JSON", async () => {
-    const rows = (await succeed("history", "config")).trimEnd().split("\n");
-    assert.deepEqual(
-      rows.map((row) => row.split("\t").toSpliced(1, 1).join("|")),
-      ["3|-|delete|config|", "2|-|put|config|a=1\\nb=\\x1b[31m3", "1|-|put|config|a=1\\nb=2"],
-    );
-    const diff = await succeed("history", "config", "--diff");
-    assert.match(diff, /^2 .* put {2}config\n {2}a=1\n- b=2\n\+ b=\\x1b\[31m3\n1 /mu);
-    const [deleted, put, ...rest] = await entries("con", "--prefix", "--diff", "--limit", "2");
-    assert.deepEqual([deleted.type, put.kv.value, rest], ["delete", deleted.prevKv.value, []]);
-    assert.ok(Date.parse(put.time) > 0);
-  });
+  await context.test(
+    "history: prints one escaped line per change, and supports --diff and JSON output",
+    async () => {
+      const rows = (await succeed("history", "config")).trimEnd().split("\n");
+      assert.deepEqual(
+        rows.map((row) => row.split("\t").toSpliced(1, 1).join("|")),
+        ["3|-|delete|config|", "2|-|put|config|a=1\\nb=\\x1b[31m3", "1|-|put|config|a=1\\nb=2"],
+      );
+      const diff = await succeed("history", "config", "--diff");
+      assert.match(diff, /^2 .* put {2}config\n {2}a=1\n- b=2\n\+ b=\\x1b\[31m3\n1 /mu);
+      const [deleted, put, ...rest] = await entries("con", "--prefix", "--diff", "--limit", "2");
+      assert.deepEqual([deleted.type, put.kv.value, rest], ["delete", deleted.prevKv.value, []]);
+      assert.ok(Date.parse(put.time) > 0);
+    },
+  );
 
   await context.test("dashboard: Enter opens the selected key's changes, Esc returns", async () => {
     const { dashboard, press, screen } = driven();
@@ -87,7 +90,7 @@ test("history and undo, as commands", async (context) => {
     await run("del", "a/", "--prefix");
   });
 
-  await context.test("del: a terminal is told how to undo it, and a pipe is not", async () => {
+  await context.test("del: prints an undo command on a terminal, but not in a pipe", async () => {
     await fill("app/");
     assert.deepEqual(await run("del", "app/", "--prefix"), {
       code: 0,
@@ -103,90 +106,114 @@ test("history and undo, as commands", async (context) => {
     assert.match((await onTerminal(["del", "app/0", "app/a"])).text, /--prefix app\/\n$/u);
   });
 
-  await context.test("del: only a terminal is asked before every key is deleted", async () => {
-    await fill("app/");
-    for (const flag of ["--prefix", "--from-key"]) {
-      assert.match((await onTerminal(["del", "", flag], "n\n")).text, /not confirmed/u);
-    }
-    assert.match(
-      (await onTerminal(["del", "", "--prefix"], "n\n", "stdout")).text,
-      /not confirmed/u,
-    );
-    assert.match((await onTerminal(["del", "", "--prefix"], "y\n", "stderr")).text, /add -y/u);
-    assert.match(
-      (await onTerminal(["del", "", "--prefix"], "y\n", "stdout")).text,
-      /^14\n.*\n.* --prefix ''/u,
-    );
-    assert.equal((await onTerminal(["del", "", "--prefix", "-y"], "", "stderr")).text, "0\n");
-    assert.equal(await succeed("del", "", "--prefix"), "0\n");
-  });
+  await context.test(
+    "del: asks for confirmation before deleting all keys, but only on a terminal",
+    async () => {
+      await fill("app/");
+      for (const flag of ["--prefix", "--from-key"]) {
+        assert.match((await onTerminal(["del", "", flag], "n\n")).text, /not confirmed/u);
+      }
+      assert.match(
+        (await onTerminal(["del", "", "--prefix"], "n\n", "stdout")).text,
+        /not confirmed/u,
+      );
+      assert.match((await onTerminal(["del", "", "--prefix"], "y\n", "stderr")).text, /add -y/u);
+      assert.match(
+        (await onTerminal(["del", "", "--prefix"], "y\n", "stdout")).text,
+        /^14\n.*\n.* --prefix ''/u,
+      );
+      assert.equal((await onTerminal(["del", "", "--prefix", "-y"], "", "stderr")).text, "0\n");
+      assert.equal(await succeed("del", "", "--prefix"), "0\n");
+    },
+  );
 
-  await context.test("history: a diff follows the changes within one transaction", async () => {
-    await client.put("z", "before");
-    const rest = op.deleteRange({ from: "z" });
-    await client.txn({ success: [rest, op.put("z", "within"), op.put("zz", "other"), rest] });
-    const diff = await succeed("history", "z", "--prefix", "--diff");
-    const lines = ["- other", "- within", "+ other", "+ within", "- before", "+ before"];
-    assert.deepEqual(diff.match(/^[-+] .*/gmu), lines);
-  });
+  await context.test(
+    "history --diff: shows each of several changes to a key within one transaction",
+    async () => {
+      await client.put("z", "before");
+      const rest = op.deleteRange({ from: "z" });
+      await client.txn({ success: [rest, op.put("z", "within"), op.put("zz", "other"), rest] });
+      const diff = await succeed("history", "z", "--prefix", "--diff");
+      const lines = ["- other", "- within", "+ other", "+ within", "- before", "+ before"];
+      assert.deepEqual(diff.match(/^[-+] .*/gmu), lines);
+    },
+  );
 
-  await context.test("history and revert: a prefix without --prefix gets a hint", async () => {
-    assert.match((await run("history", "app/")).stderr, /add --prefix/u);
-    assert.match((await run("revert", "app/", "--to-rev", "1")).stderr, /add --prefix/u);
-  });
+  await context.test(
+    "history and revert: suggest --prefix when the given key is only a prefix of other keys",
+    async () => {
+      assert.match((await run("history", "app/")).stderr, /add --prefix/u);
+      assert.match((await run("revert", "app/", "--to-rev", "1")).stderr, /add --prefix/u);
+    },
+  );
 
-  await context.test("revert: names leased keys, and says how to set a skipped one", async () => {
-    const lease = await client.grantLease(600_000);
-    await client.put("ttl/gone", "", { lease });
-    const { revision } = await client.put("ttl/kept", "right");
-    await client.delete("ttl/gone");
-    await client.put("ttl/kept", "wrong", { ttlMs: 600_000 });
-    const revert = ["revert", "ttl/", "--prefix", "--to-rev", String(revision), "-y"];
-    const { stdout, stderr } = await run(...revert);
-    assert.match(stdout, /ttl\/gone +\(with its lease .*\nskip +ttl\/kept +\(it now has a lease/u);
-    assert.match(stderr, new RegExp(`by hand.* get KEY --rev ${revision}`, "u"));
-    assert.deepEqual(JSON.parse(await succeed(...revert, "-o", "json")).skips, [
-      { key: "ttl/kept", action: "skip", reason: "leased", lease: null },
-    ]);
-  });
+  await context.test(
+    "revert: reports leased keys, and explains how to restore a skipped key by hand",
+    async () => {
+      const lease = await client.grantLease(600_000);
+      await client.put("ttl/gone", "", { lease });
+      const { revision } = await client.put("ttl/kept", "right");
+      await client.delete("ttl/gone");
+      await client.put("ttl/kept", "wrong", { ttlMs: 600_000 });
+      const revert = ["revert", "ttl/", "--prefix", "--to-rev", String(revision), "-y"];
+      const { stdout, stderr } = await run(...revert);
+      assert.match(
+        stdout,
+        /ttl\/gone +\(with its lease .*\nskip +ttl\/kept +\(it now has a lease/u,
+      );
+      assert.match(stderr, new RegExp(`by hand.* get KEY --rev ${revision}`, "u"));
+      assert.deepEqual(JSON.parse(await succeed(...revert, "-o", "json")).skips, [
+        { key: "ttl/kept", action: "skip", reason: "leased", lease: null },
+      ]);
+    },
+  );
 
-  await context.test("status: shows the reach, and which limit has shortened it", async () => {
-    const reach = async (): Promise<string> => (await run("status")).stderr;
-    assert.match(await reach(), /^history reaches back to revision 1, .* ago \(.*B\)$/mu);
-    for (let round = 0; round < 3; round++) await client.put("large", `${round}`.repeat(300_000));
-    const isShort = async (): Promise<true | null> =>
-      /^! history .*: its size limit .* has shortened it$/mu.test(await reach()) || null;
-    await eventually("a shortened history", isShort, 30_000);
-    const { health, history } = JSON.parse(await succeed("status", "-o", "json"));
-    assert.deepEqual([health, history.shortenedBy], ["healthy", "history-bytes"]);
-    // The first compaction may have come between the puts, and have kept the first of them.
-    await until(
-      "a compacted version of the key",
-      async () => (await entries("large", "--diff")).at(-1).isPrevCompacted === true,
-    );
-  });
+  await context.test(
+    "status: shows how far back the history goes, and which limit has shortened it",
+    async () => {
+      const reach = async (): Promise<string> => (await run("status")).stderr;
+      assert.match(await reach(), /^history reaches back to revision 1, .* ago \(.*B\)$/mu);
+      for (let round = 0; round < 3; round++) await client.put("large", `${round}`.repeat(300_000));
+      const isShort = async (): Promise<true | null> =>
+        /^! history .*: its size limit .* has shortened it$/mu.test(await reach()) || null;
+      await eventually("a shortened history", isShort, 30_000);
+      const { health, history } = JSON.parse(await succeed("status", "-o", "json"));
+      assert.deepEqual([health, history.shortenedBy], ["healthy", "history-bytes"]);
+      // The first compaction may have come between the puts, and have kept the first of them.
+      await until(
+        "a compacted version of the key",
+        async () => (await entries("large", "--diff")).at(-1).isPrevCompacted === true,
+      );
+    },
+  );
 
-  await context.test("del: offers no undo if the revision before is compacted", async () => {
-    const isTold = async (): Promise<true | null> => {
-      const before = await fill("gone/");
-      const ended = onTerminal(["del", "gone/", "--prefix"]);
-      const isDeleted = async (): Promise<true | null> =>
-        (await client.list({ prefix: "gone/" })).kvs.length === 0 || null;
-      await eventually("the delete", isDeleted, 30_000);
-      await client.compact(before + 1);
-      return /already compacted/u.test((await ended).text) || null;
-    };
-    await eventually("the warning", isTold, 30_000);
-  });
+  await context.test(
+    "del: offers no undo if the preceding revision is already compacted",
+    async () => {
+      const isTold = async (): Promise<true | null> => {
+        const before = await fill("gone/");
+        const ended = onTerminal(["del", "gone/", "--prefix"]);
+        const isDeleted = async (): Promise<true | null> =>
+          (await client.list({ prefix: "gone/" })).kvs.length === 0 || null;
+        await eventually("the delete", isDeleted, 30_000);
+        await client.compact(before + 1);
+        return /already compacted/u.test((await ended).text) || null;
+      };
+      await eventually("the warning", isTold, 30_000);
+    },
+  );
 
-  await context.test("revert: offers no undo if its own writes have compacted it", async () => {
-    const isTold = async (): Promise<true | null> => {
-      await client.deleteRange({ prefix: "" });
-      const { revision } = await client.put("most", "v".repeat(600_000));
-      await client.delete("most");
-      const { stderr } = await run("revert", "most", "--to-rev", `${revision}`, "-y");
-      return /cannot undo this one/u.test(stderr) || null;
-    };
-    await eventually("the warning", isTold, 30_000);
-  });
+  await context.test(
+    "revert: offers no undo if its own writes caused the preceding revision to be compacted",
+    async () => {
+      const isTold = async (): Promise<true | null> => {
+        await client.deleteRange({ prefix: "" });
+        const { revision } = await client.put("most", "v".repeat(600_000));
+        await client.delete("most");
+        const { stderr } = await run("revert", "most", "--to-rev", `${revision}`, "-y");
+        return /cannot undo this one/u.test(stderr) || null;
+      };
+      await eventually("the warning", isTold, 30_000);
+    },
+  );
 });

@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("import: other programs' files", async (context) => {
+test("import: reads .env and JSON input from files and pipes", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const piped = (input: string, ...flags: string[]) =>
@@ -16,57 +16,73 @@ test("import: other programs' files", async (context) => {
   await quorate.succeed("put", "app/C", "3");
   const env = "A=1\nB=2\nC=3\n";
 
-  await context.test("a dry run says what the import then does, and writes nothing", async () => {
-    const plan = await piped(env, "--into", "app/", "--dry-run");
-    assert.deepEqual(plan.stdout.split("\n"), [
-      "format: env (a .env file)",
-      "create app/A",
-      "change app/B",
-      "leave  app/C",
-      "would create 1 key, change 1 and leave 1; nothing was written (--dry-run)",
-      "",
-    ]);
-    const json = await piped(env, "--into", "app/", "--dry-run", "--if-absent", "-o", "json");
-    assert.partialDeepStrictEqual(JSON.parse(json.stdout), {
-      kind: "ImportPlan",
-      format: "env",
-      created: 1,
-      changed: 0,
-      unchanged: 2,
-      keys: [{ key: "app/A", action: "create" }],
-    });
-    assert.equal(await stored(), "app/B\nold\napp/C\n3\n");
+  await context.test(
+    "import --dry-run lists the changes that the real import makes, and writes nothing",
+    async () => {
+      const plan = await piped(env, "--into", "app/", "--dry-run");
+      assert.deepEqual(plan.stdout.split("\n"), [
+        "format: env (a .env file)",
+        "create app/A",
+        "change app/B",
+        "leave  app/C",
+        "would create 1 key, change 1 and leave 1; nothing was written (--dry-run)",
+        "",
+      ]);
+      const json = await piped(env, "--into", "app/", "--dry-run", "--if-absent", "-o", "json");
+      assert.partialDeepStrictEqual(JSON.parse(json.stdout), {
+        kind: "ImportPlan",
+        format: "env",
+        created: 1,
+        changed: 0,
+        unchanged: 2,
+        keys: [{ key: "app/A", action: "create" }],
+      });
+      assert.equal(await stored(), "app/B\nold\napp/C\n3\n");
 
-    const file = join(quorate.stateHome, "settings");
-    writeFileSync(file, env);
-    const result = await quorate.succeed("import", file, "--into", "app/", "-o", "json");
-    assert.partialDeepStrictEqual(JSON.parse(result), { format: "env", written: 2, unchanged: 1 });
-    assert.equal(await stored(), "app/A\n1\napp/B\n2\napp/C\n3\n");
-  });
+      const file = join(quorate.stateHome, "settings");
+      writeFileSync(file, env);
+      const result = await quorate.succeed("import", file, "--into", "app/", "-o", "json");
+      assert.partialDeepStrictEqual(JSON.parse(result), {
+        format: "env",
+        written: 2,
+        unchanged: 1,
+      });
+      assert.equal(await stored(), "app/A\n1\napp/B\n2\napp/C\n3\n");
+    },
+  );
 
-  await context.test("a mistake in the last line of a pipe leaves the store alone", async () => {
-    const before = await stored();
-    assert.equal((await piped("A=9\nB", "--into", "app/")).code, 2);
-    assert.equal((await piped("A=9", "--into", "app/", "--from-line", "2")).code, 2);
-    assert.equal((await piped("A=9", "--into", "app/", "--flatten")).code, 2);
-    assert.match((await piped("A=9", "--prefix", "app/")).stderr, /use --into/u);
-    assert.equal(await stored(), before);
-  });
+  await context.test(
+    "import writes nothing if the last line of piped input is invalid",
+    async () => {
+      const before = await stored();
+      assert.equal((await piped("A=9\nB", "--into", "app/")).code, 2);
+      assert.equal((await piped("A=9", "--into", "app/", "--from-line", "2")).code, 2);
+      assert.equal((await piped("A=9", "--into", "app/", "--flatten")).code, 2);
+      assert.match((await piped("A=9", "--prefix", "app/")).stderr, /use --into/u);
+      assert.equal(await stored(), before);
+    },
+  );
 
-  await context.test("the JSON of get is imported as its keys", async () => {
+  await context.test("import accepts the output of get -o json", async () => {
     const json = await quorate.succeed("get", "app/", "--prefix", "-o", "json");
     assert.match((await piped(json)).stdout, /imported 0 keys; 3 already existed/u);
   });
 
-  await context.test("a failure ends the command while its pipe is still open", async () => {
-    const child = quorate.spawn(["import", "-", "--flatten"]);
-    child.stdin?.write('{"key":"a","value":"1"}\n');
-    assert.deepEqual(await once(child, "exit"), [2, null]);
-  });
+  await context.test(
+    "a failed import exits without waiting for its input pipe to close",
+    async () => {
+      const child = quorate.spawn(["import", "-", "--flatten"]);
+      child.stdin?.write('{"key":"a","value":"1"}\n');
+      assert.deepEqual(await once(child, "exit"), [2, null]);
+    },
+  );
 
-  await context.test("a ~ that the shell has left is the home directory", async () => {
-    const child = quorate.spawn(["export", "~/keys"], { HOME: quorate.stateHome });
-    assert.deepEqual(await once(child, "exit"), [0, null]);
-    assert.match(readFileSync(join(quorate.stateHome, "keys"), "utf8"), /"app\/A"/u);
-  });
+  await context.test(
+    "export expands a ~ that the shell left unexpanded to the home directory",
+    async () => {
+      const child = quorate.spawn(["export", "~/keys"], { HOME: quorate.stateHome });
+      assert.deepEqual(await once(child, "exit"), [0, null]);
+      assert.match(readFileSync(join(quorate.stateHome, "keys"), "utf8"), /"app\/A"/u);
+    },
+  );
 });

@@ -61,7 +61,7 @@ registerHooks({ load(url, context, next) {
   return readFileSync(list, "utf8").trim().split("\n");
 }
 
-test("installed: a cluster runs from the package, and an application reaches it", async (context) => {
+test("installed package: starts a cluster, which an application can read from", async (context) => {
   const { stateHome, basePort } = await LocalQuorate.prepare(context, 1);
   const quorate = (words: readonly string[], options = ""): string =>
     execFileSync(installed.quorate, words, {
@@ -90,7 +90,7 @@ test("installed: a cluster runs from the package, and an application reaches it"
   assert.match(quorate(["down", "--purge", "-y"]), /Deleted cluster/u);
 });
 
-test("installed: the launcher becomes Node.js, with every byte of the arguments and the exit code", async () => {
+test("installed package: the launcher execs Node.js, preserving argument bytes and the exit code", async () => {
   const hook = writeProgram(
     "tell-process.mjs",
     `import { readFileSync } from "node:fs";
@@ -109,7 +109,7 @@ process.stdout.write(JSON.stringify({ pid: process.pid, word: words.at(-2) }) + 
   assert.deepEqual([code, JSON.parse(told)], [2, { pid: child.pid, word }]);
 });
 
-test("installed: the daemon has the flags of Node.js that quorate up gives it, and the command none", () => {
+test("installed package: quorated gets the same Node.js flags as under quorate up, and the CLI gets none", () => {
   const hook = writeProgram("tell-flags.mjs", "console.log(...process.execArgv); process.exit();");
   const env = { PATH: SYSTEM_PROGRAMS, NODE_OPTIONS: `--import ${hook}`, node_flags: "--nonsense" };
   const flagsOf = (program: string): string => execFileSync(program, { env, encoding: "utf8" });
@@ -117,7 +117,7 @@ test("installed: the daemon has the flags of Node.js that quorate up gives it, a
   assert.equal(flagsOf(installed.quorate), "\n");
 });
 
-test("installed: the package holds what runs and its types, and no script that must be allowed", () => {
+test("installed package: has only runtime files and types, with no install scripts or dependencies", () => {
   const { home, files } = installed;
   const needless = /\.(?:map|tsbuildinfo|cc|cpp|c|h)$|(?<!\.d)\.ts$|test|win32/u;
   assert.deepEqual(
@@ -139,7 +139,7 @@ test("installed: the package holds what runs and its types, and no script that m
   assert.equal(manifest.optionalDependencies, undefined);
 });
 
-test("installed: the client's own package takes under 1 MB of disk, and has no native code", () => {
+test("installed package: @quorate/client takes under 1 MB of disk, and has no native code", () => {
   const files = readdirSync(clientHome, { recursive: true, encoding: "utf8" }).toSorted();
   const built = [
     "LICENSES.txt",
@@ -157,7 +157,7 @@ test("installed: the client's own package takes under 1 MB of disk, and has no n
   assert.ok(sizes.reduce((sum, size) => sum + size) < 1_000_000, sizes.join(" + "));
 });
 
-test("installed: both formats share their classes, and both packages accept each other's objects", () => {
+test("installed package: ESM and CommonJS share classes, and quorate interoperates with @quorate/client", () => {
   const program = `import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import * as alone from "@quorate/client";
@@ -178,7 +178,7 @@ console.log(...types.map((type) => error instanceof type), null instanceof alone
   assert.equal(String(said), "true true false false false\n");
 });
 
-test("installed: an embedded node loads etcd's API only when it is asked for", () => {
+test("installed package: an embedded node loads the etcd API only when the API is enabled", () => {
   const program = `const { startCluster } = require("quorate/node");
 const hasHttp2 = () => process.moduleLoadList.includes("NativeModule http2");
 (async () => {
@@ -195,7 +195,7 @@ const hasHttp2 = () => process.moduleLoadList.includes("NativeModule http2");
   assert.equal(String(said), "false b\n");
 });
 
-test("installed: on an old Node.js the libraries that need a new one say so", () => {
+test("installed package: features that need Node.js 24 fail with a clear error on an older version", () => {
   const old = 'Object.defineProperty(process.versions, "node", { value: "22.13.0" });';
   for (const [name, use] of Object.entries({
     startNode: 'await (await import("quorate/node")).startNode({});',
@@ -210,7 +210,7 @@ test("installed: on an old Node.js the libraries that need a new one say so", ()
   }
 });
 
-test("installed: a typed application's calls are inferred under the settings of tsc --init", () => {
+test("installed package: an application's command and query types are inferred with tsc --init settings", () => {
   writeProgram(
     "counter.ts",
     `import { defineApplication, type StandardSchema } from "quorate/client";
@@ -248,7 +248,7 @@ await app.apply("positive");`,
   assert.equal(status, 0, stdout);
 });
 
-test("installed: what applications import has types for both ways in which TypeScript finds packages", () => {
+test("installed package: types resolve with both nodenext and bundler module resolution", () => {
   const wrong = "// @ts-expect-error A key is text or bytes.\nawait client.get(1);";
   const embedded = `import { startCluster } from "quorate/node";
 const cluster = await startCluster({ size: 1 });

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-test("lab: an exit without disposal, as on a closed terminal, leaves no folder", (context) => {
+test("lab: an abrupt process exit leaves no temporary folder behind", (context) => {
   const folder = mkdtempSync(join(tmpdir(), "lab-exit-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const program = `

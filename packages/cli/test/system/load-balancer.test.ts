@@ -103,7 +103,7 @@ test("one reachable node is enough for writes, status and the dashboard", async 
   await Promise.all(daemons.slice(0, 2).map((daemon) => daemon.stop("SIGTERM")));
 });
 
-test("a load balancer's bad choice misleads neither a client nor a command", async (t) => {
+test("clients and commands work when a load balancer routes them to the wrong or an unhealthy node", async (t) => {
   const { quorate, listening } = await startCluster(t);
   // Each step has a balancer of its own, so that a late connection cannot take the next one's turn.
   let port = quorate.basePort + 6;
@@ -114,18 +114,21 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
   await run(await balancerFromN3(), "status", "--wait", "healthy");
   await quorate.run(["move-leader", "n1", "--endpoints", direct]);
 
-  await t.test("a fault goes to the node that was named, or to none", async () => {
-    await run(await balancerFromN3(), "disk", "n3", "--slow", "1ms");
-    // The command's first connection leads to another node.
-    await run(await balancerFromN3(), "disk", "n2", "--slow", "1ms");
-    await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
-    const faults = await Promise.all(
-      direct.split(",").map(async (one) => (await observer.status(one)).aimedFaults?.length ?? 0),
-    );
-    assert.deepEqual(faults, [0, 1, 1]);
-  });
+  await t.test(
+    "a fault injected through a load balancer is applied only to the named node",
+    async () => {
+      await run(await balancerFromN3(), "disk", "n3", "--slow", "1ms");
+      // The command's first connection leads to another node.
+      await run(await balancerFromN3(), "disk", "n2", "--slow", "1ms");
+      await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
+      const faults = await Promise.all(
+        direct.split(",").map(async (one) => (await observer.status(one)).aimedFaults?.length ?? 0),
+      );
+      assert.deepEqual(faults, [0, 1, 1]);
+    },
+  );
 
-  await t.test("reads and watches leave a follower whose disk is full", async () => {
+  await t.test("reads and watches fail over from a follower whose disk is full", async () => {
     const endpoints = [await balancerFromN3()];
     await using client = new QuorateClient({ endpoints, timeoutMs: 30_000 });
     await client.put("a", "1");
@@ -137,24 +140,27 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
     await run(direct, "heal");
   });
 
-  await t.test("status leaves a partitioned node", async () => {
-    await run(direct, "partition", "n3", "n1,n2");
-    await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
-    await eventually("n3 has no leader", async () =>
-      (await observer.status(`127.0.0.1:${listening(2)}`)).leaderId === null ? true : undefined,
-    );
-    await run(await balancerFromN3(), "status", "--wait", "leader");
-    // The majority has no node to spare, so a pause of n2 leaves it without a leader. n1 replies anyway.
-    const thenN1 = await balancer(
-      t,
-      port++,
-      [2, ...Array.from({ length: 20 }, () => 0)].map(listening),
-    );
-    const { members } = JSON.parse(await run(thenN1, "status", "-o", "json")) as {
-      members: { role: string | null }[];
-    };
-    assert.equal(typeof members[0]?.role, "string");
-  });
+  await t.test(
+    "status tries another node if the load balancer picks a partitioned node",
+    async () => {
+      await run(direct, "partition", "n3", "n1,n2");
+      await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
+      await eventually("n3 has no leader", async () =>
+        (await observer.status(`127.0.0.1:${listening(2)}`)).leaderId === null ? true : undefined,
+      );
+      await run(await balancerFromN3(), "status", "--wait", "leader");
+      // The majority has no node to spare, so a pause of n2 leaves it without a leader. n1 replies anyway.
+      const thenN1 = await balancer(
+        t,
+        port++,
+        [2, ...Array.from({ length: 20 }, () => 0)].map(listening),
+      );
+      const { members } = JSON.parse(await run(thenN1, "status", "-o", "json")) as {
+        members: { role: string | null }[];
+      };
+      assert.equal(typeof members[0]?.role, "string");
+    },
+  );
 
   await t.test("heal reaches every node, including the isolated one", async () => {
     assert.match(await run(await balancerFromN3(), "heal"), /Healed the links of n1, n2, n3/u);

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("lost files: a node stops counting as a copy, and the backup that it names has every write", async (t) => {
+test("nodes whose files were deleted do not count for a quorum, and a --stale backup rescues their data", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 13);
   const httpPort = quorate.basePort + 10;
   await quorate.up("--http-listen", String(httpPort));

@@ -105,7 +105,7 @@ for (const page of PAGES) {
       !played.has(command) && !NOT_RUN.test(command) && (IS_LONG || !LONG_ONLY.test(command)),
   );
   if (examples.length === 0) continue;
-  test(`${page}: its commands work twice in a row`, async (context) => {
+  test(`${page}: the example commands work twice in a row`, async (context) => {
     const quorate = await LocalQuorate.prepare(context, 5);
     const shell = new ManualShell(context, quorate);
     await (PREPARATIONS[page] ?? (() => quorate.up("-n", "1")))(quorate, shell);

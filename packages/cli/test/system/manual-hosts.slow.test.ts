@@ -57,7 +57,7 @@ class Hosts {
 }
 
 // A directory is bootstrapped once and a name is used once, so each command is repeated, not the page.
-test(`${PAGE}: its cluster starts, grows and is repaired, with each command given twice`, async (context) => {
+test(`${PAGE}: the commands start, grow and repair a cluster, and are safe to repeat`, async (context) => {
   const quorate = await LocalQuorate.prepare(context, 9);
   const shell = new ManualShell(context, quorate);
   const hosts = new Hosts(shell, quorate.basePort);

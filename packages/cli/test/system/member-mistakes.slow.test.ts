@@ -13,7 +13,7 @@ interface Failure {
   readonly try: readonly string[];
 }
 
-test("members: with one of three down no change costs the quorum, and a forced one is taken back", async (context) => {
+test("with one of three nodes down, membership changes that would lose the quorum are refused unless forced", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 5);
   await quorate.up();
   const { leader, members } = await quorate.status();
@@ -25,21 +25,24 @@ test("members: with one of three down no change costs the quorum, and a forced o
   const nowhere = `127.0.0.1:${quorate.basePort + 4}`;
   await quorate.succeed("kill", down);
 
-  await context.test("an address where nobody listens is refused, with what to do", async () => {
-    const update = ["member", "update", other, nowhere] as const;
-    const { stderr } = await quorate.fail(1, ...update);
-    assert.match(stderr, /refuses connections; start n\d there first, or force the change/u);
-    assert.equal((await quorate.fail(1, ...update, "--dry-run")).stderr, stderr);
-    const json = await quorate.fail(1, ...update, "-o", "json");
-    const { what, try: remedies } = JSON.parse(json.stderr) as Failure;
-    assert.ok(stderr.includes(what));
-    assert.deepEqual(remedies, [...new Set(remedies)]);
-    const ofLeader = `localhost:${portOf(leader)}`;
-    const taken = await quorate.fail(1, "member", "update", other, ofLeader, "--force");
-    assert.match(taken.stderr, new RegExp(`is ${leader}, not ${other}`, "u"));
-  });
+  await context.test(
+    "member update refuses an address where nothing listens, and suggests a remedy",
+    async () => {
+      const update = ["member", "update", other, nowhere] as const;
+      const { stderr } = await quorate.fail(1, ...update);
+      assert.match(stderr, /refuses connections; start n\d there first, or force the change/u);
+      assert.equal((await quorate.fail(1, ...update, "--dry-run")).stderr, stderr);
+      const json = await quorate.fail(1, ...update, "-o", "json");
+      const { what, try: remedies } = JSON.parse(json.stderr) as Failure;
+      assert.ok(stderr.includes(what));
+      assert.deepEqual(remedies, [...new Set(remedies)]);
+      const ofLeader = `localhost:${portOf(leader)}`;
+      const taken = await quorate.fail(1, "member", "update", other, ofLeader, "--force");
+      assert.match(taken.stderr, new RegExp(`is ${leader}, not ${other}`, "u"));
+    },
+  );
 
-  await context.test("the node that is down is named only where it is the cause", async () => {
+  await context.test("an error mentions a down node only if that node is the cause", async () => {
     for (const [code, ...command] of [
       [1, "member", "promote", other],
       [1, "compact", "999"],
@@ -53,44 +56,53 @@ test("members: with one of three down no change costs the quorum, and a forced o
     assert.match(stderr, new RegExp(`${down} did not take over.*\\n.*${down} is down`, "u"));
   });
 
-  await context.test("a voter that is needed is not removed, by none of the commands", async () => {
-    for (const command of [["member", "remove"], ["remove-node"]]) {
-      // Every attempt must be refused. A new leader needs an election timeout to know who is silent.
-      const exact = `1 of 2 voters respond (not ${down}), the quorum is 2`;
-      await until(`the refusal "${exact}"`, async () =>
-        (await quorate.fail(1, ...command, other)).stderr.includes(exact),
-      );
-    }
-    assert.equal(await quorate.succeed("put", "k", "1"), "OK\n");
-  });
+  await context.test(
+    "member remove and remove-node both refuse to remove a voter that the quorum needs",
+    async () => {
+      for (const command of [["member", "remove"], ["remove-node"]]) {
+        // Every attempt must be refused. A new leader needs an election timeout to know who is silent.
+        const exact = `1 of 2 voters respond (not ${down}), the quorum is 2`;
+        await until(`the refusal "${exact}"`, async () =>
+          (await quorate.fail(1, ...command, other)).stderr.includes(exact),
+        );
+      }
+      assert.equal(await quorate.succeed("put", "k", "1"), "OK\n");
+    },
+  );
 
-  await context.test("a wrong address that was forced outlasts a restart of both", async () => {
-    const forced = await quorate.succeed("member", "update", other, nowhere, "--force");
-    assert.match(forced, /until it responds/u);
-    await quorate.succeed("restart", leader, other);
-    assert.equal(await quorate.succeed("put", "k", "2", "--timeout", "20s"), "OK\n");
-    const json = await quorate.succeed("member", "update", other, right, "-o", "json");
-    const { change } = JSON.parse(json) as { readonly change: unknown };
-    assert.deepEqual(change, { kind: "updateAddress", id: other, address: right });
-    const list = await quorate.succeed("member", "list");
-    assert.ok(list.includes(right) && !list.includes(nowhere), list);
-  });
+  await context.test(
+    "after a wrong member address is forced, the cluster survives a restart and the address can be fixed",
+    async () => {
+      const forced = await quorate.succeed("member", "update", other, nowhere, "--force");
+      assert.match(forced, /until it responds/u);
+      await quorate.succeed("restart", leader, other);
+      assert.equal(await quorate.succeed("put", "k", "2", "--timeout", "20s"), "OK\n");
+      const json = await quorate.succeed("member", "update", other, right, "-o", "json");
+      const { change } = JSON.parse(json) as { readonly change: unknown };
+      assert.deepEqual(change, { kind: "updateAddress", id: other, address: right });
+      const list = await quorate.succeed("member", "list");
+      assert.ok(list.includes(right) && !list.includes(nowhere), list);
+    },
+  );
 
-  await context.test("a change whose leader dies halfway says so, and where to look", async () => {
-    const { leader: present } = await quorate.status();
-    assert.ok(present !== null);
-    // It takes calls and says nothing: the leader waits for it.
-    const silent = createServer();
-    context.after(() => silent.close());
-    const called = once(silent, "connection");
-    silent.listen({ host: "127.0.0.1", port: quorate.basePort + 4 });
-    const changing = quorate.run(["member", "update", other, nowhere]);
-    const [socket] = (await called) as [Socket];
-    await quorate.succeed("kill", present);
-    socket.destroy();
-    const { code, stderr } = await changing;
-    assert.equal(code, 6, stderr);
-    assert.match(stderr, /the membership may have changed, or may still change/u);
-    assert.match(stderr, /try: .* member list/u);
-  });
+  await context.test(
+    "a membership change reports an unknown outcome and suggests member list if the leader dies midway",
+    async () => {
+      const { leader: present } = await quorate.status();
+      assert.ok(present !== null);
+      // It takes calls and says nothing: the leader waits for it.
+      const silent = createServer();
+      context.after(() => silent.close());
+      const called = once(silent, "connection");
+      silent.listen({ host: "127.0.0.1", port: quorate.basePort + 4 });
+      const changing = quorate.run(["member", "update", other, nowhere]);
+      const [socket] = (await called) as [Socket];
+      await quorate.succeed("kill", present);
+      socket.destroy();
+      const { code, stderr } = await changing;
+      assert.equal(code, 6, stderr);
+      assert.match(stderr, /the membership may have changed, or may still change/u);
+      assert.match(stderr, /try: .* member list/u);
+    },
+  );
 });

@@ -15,7 +15,7 @@ interface MemberList {
   readonly members: readonly Member[];
 }
 
-test("members: a cluster grows to five, loses its leader for good, and replaces a wiped node", async (context) => {
+test("members: a cluster grows to five nodes, removes its leader, and replaces a wiped node", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 8);
   const list = async (): Promise<MemberList> =>
     JSON.parse(await quorate.succeed("member", "list", "-o", "json")) as MemberList;
@@ -24,21 +24,24 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
   await quorate.up();
   await quorate.succeed("put", "k", "1");
 
-  await context.test("add-node: the next names, each a voter when the command ends", async () => {
-    const printed = await quorate.succeed("add-node");
-    assert.match(
-      printed,
-      /✓ n4 is listening on .*\n✓ n4 became a voter after .*4\/4 up; one more loss is safe/u,
-    );
-    await quorate.succeed("add-node");
-    assert.deepEqual(await voters(), ["n1", "n2", "n3", "n4", "n5"]);
-    await quorate.succeed("status", "--wait", "healthy", "--timeout", "30s");
-    assert.equal((await quorate.status()).up, 5);
-    assert.match((await quorate.fail(9, "add-node", "n2")).stderr, /already has a node "n2"/u);
-  });
+  await context.test(
+    "add-node: picks the next free name, and returns once the new node is a voter",
+    async () => {
+      const printed = await quorate.succeed("add-node");
+      assert.match(
+        printed,
+        /✓ n4 is listening on .*\n✓ n4 became a voter after .*4\/4 up; one more loss is safe/u,
+      );
+      await quorate.succeed("add-node");
+      assert.deepEqual(await voters(), ["n1", "n2", "n3", "n4", "n5"]);
+      await quorate.succeed("status", "--wait", "healthy", "--timeout", "30s");
+      assert.equal((await quorate.status()).up, 5);
+      assert.match((await quorate.fail(9, "add-node", "n2")).stderr, /already has a node "n2"/u);
+    },
+  );
 
   await context.test(
-    "member --dry-run, --if-config: nothing is done, or not by mistake",
+    "member remove changes nothing with --dry-run or with an outdated --if-config",
     async () => {
       const before = await list();
       const would = await quorate.succeed("member", "remove", "n5", "--dry-run");
@@ -51,7 +54,7 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
   );
 
   await context.test(
-    "remove-node leader: the others go on, its name is gone for good",
+    "remove-node leader: the other nodes keep serving, and the removed name cannot be reused",
     async () => {
       const { leader } = await quorate.status();
       assert.ok(leader !== null);
@@ -67,7 +70,7 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
   );
 
   await context.test(
-    "a wiped node: start refuses it and names the command that repairs",
+    "start refuses a wiped node, and the suggested member replace command repairs the cluster",
     async () => {
       const status = await quorate.status();
       const wiped = status.members.find(({ id }) => id !== status.leader)?.id ?? "";
@@ -92,7 +95,7 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
   );
 
   await context.test(
-    "conditions and bounded staleness: exit code 7 where they do not hold",
+    "put and del exit 7 when their condition fails, and get --max-staleness reports the value's age",
     async () => {
       assert.equal(await quorate.succeed("put", "lock", "me", "--if-absent"), "OK\n");
       const { stderr } = await quorate.fail(7, "put", "lock", "you", "--if-absent");

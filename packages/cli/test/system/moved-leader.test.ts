@@ -6,7 +6,7 @@ import { eventually } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 
-test("status finds a leader that has moved away from its address in the endpoints", async (t) => {
+test("status finds a leader that restarted at an address that is not in the endpoints", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 4);
   const shell = new ManualShell(t, quorate);
   const at = (index: number): string => `127.0.0.1:${quorate.basePort + index}`;

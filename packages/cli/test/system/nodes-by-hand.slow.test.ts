@@ -23,7 +23,7 @@ function leaderAmong(terminals: readonly Tmux[], afterTerm: number) {
 }
 
 test(
-  "the tour's three terminals tell of kill -9 and Ctrl-Z in sentences",
+  "three nodes started by hand log readable failover messages after kill -9 and Ctrl-Z",
   { skip },
   async (context) => {
     const ports = await freePorts(3);

@@ -109,7 +109,7 @@ async function follow(
   return followed;
 }
 
-test("real data: this system's packages are imported, ranged, watched and compared", async (context) => {
+test("real data: after importing the system's apt package list, range reads and a watch match the source", async (context) => {
   if (!existsSync(APT)) {
     context.skip(`this system has no ${APT}, and so no list of packages`);
     return;

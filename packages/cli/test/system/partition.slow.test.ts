@@ -7,12 +7,12 @@ interface Cut {
   readonly sides: readonly (readonly string[])[];
 }
 
-test("partition, heal: on one cluster of three", async (context) => {
+test("the partition and heal commands work against a real three-node cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
 
   await context.test(
-    "partition: a leader alone is replaced and told as a minority; heal makes one cluster of it",
+    "partition: an isolated leader is replaced and shown as a minority, and heal reconnects it",
     async () => {
       const { leader, term } = await quorate.status();
       assert.ok(leader !== null && term !== null);
@@ -43,7 +43,7 @@ test("partition, heal: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "partition: with a dead node no side has a majority: put exits 5 or 6, and it heals by itself",
+    "partition: put fails while no side has a majority, and succeeds once --for expires",
     async () => {
       await quorate.succeed("kill", "n3", "--wait");
       await quorate.succeed("partition", "n1");
@@ -61,7 +61,7 @@ test("partition, heal: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "heal: fails where a silent node may still be cut off; partition: where no end of a line obeys",
+    "heal fails if an unresponsive node may stay cut off, and partition fails if both ends are down",
     async () => {
       await quorate.succeed("start");
       await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
@@ -89,7 +89,7 @@ test("partition, heal: on one cluster of three", async (context) => {
   );
 });
 
-test("partition: what cannot be meant is refused before anything is cut", async (context) => {
+test("partition: invalid arguments are rejected before any link is cut", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   await quorate.fail(2, "partition");
@@ -99,7 +99,7 @@ test("partition: what cannot be meant is refused before anything is cut", async 
   await quorate.fail(2, "partition", "n1", "--for", "0s");
 });
 
-test("a command that needs two nodes says so on a cluster of one", async (t) => {
+test("commands that need two nodes fail with a clear error on a single-node cluster", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   await quorate.up("-n", "1");
   const errorOf = async (...args: string[]): Promise<string> => (await quorate.run(args)).stderr;

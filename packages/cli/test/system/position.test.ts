@@ -9,7 +9,7 @@ interface Position {
 }
 
 // Rules: S31
-test("put -o json: each write has a place after the one before, (term, index), and a revision", async (context) => {
+test("put -o json: reports a log position and a revision that increase with each write, across restarts", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const put = async (value: string): Promise<readonly number[]> => {

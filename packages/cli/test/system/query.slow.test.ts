@@ -18,7 +18,7 @@ export default {
   load: (state) => void (value = state),
 };`;
 
-test("quorate query prints the answer, and has an exit code for each way of having none", async (t) => {
+test("quorate query prints the result, with distinct exit codes for no result, a timeout and an error", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const shell = new ManualShell(t, quorate);
   writeFileSync(join(shell.folder, "register.mjs"), REGISTER);

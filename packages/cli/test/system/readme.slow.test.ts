@@ -8,7 +8,7 @@ import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { programsOf, shellExamplesOf } from "./manual.ts";
 
-test("README: its program for an application writes, reads, prints text and ends, twice in a row", async (context) => {
+test("README: the client example writes and reads a key, twice in a row", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const [source = ""] = programsOf("README.md");

@@ -5,7 +5,7 @@ import { runApplication } from "./application.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { programsOf } from "./manual.ts";
 
-test("docs/guides/recipes.md: its examples print what their `// →` comments say, twice in a row on one cluster", async (context) => {
+test("docs/guides/recipes.md: the examples print the output shown in their comments, twice in a row", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const [beginning = "", ...examples] = programsOf("docs/guides/recipes.md");

@@ -39,7 +39,7 @@ function runTest(file: string, env: Record<string, string> = {}): Promise<string
 
 const MAJORITY = "quorumReached(state.configuration, (id) => matchIndexOf(state, leader, id))";
 
-test("record: a run with faults", async (t) => {
+test("quorate record captures a real failover for replays, reports and generated tests", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   await quorate.up();
   const at = (name: string): string => join(quorate.stateHome, name);
@@ -65,15 +65,18 @@ test("record: a run with faults", async (t) => {
   recorder.kill("SIGINT");
   assert.deepEqual(await once(recorder, "exit"), [0, null]);
 
-  await t.test("it holds no keys or values, and is not replaced without a word", async () => {
-    assert.ok(!recorded().includes("a-secret"));
-    assert.equal(statSync(file).mode & 0o777, 0o600);
-    await quorate.fail(9, "record", "-o", file);
-    await quorate.fail(2, "report", file);
-  });
+  await t.test(
+    "a recording contains no keys or values, and is not overwritten by accident",
+    async () => {
+      assert.ok(!recorded().includes("a-secret"));
+      assert.equal(statSync(file).mode & 0o777, 0o600);
+      await quorate.fail(9, "record", "-o", file);
+      await quorate.fail(2, "report", file);
+    },
+  );
   await quorate.succeed("kill", "all");
 
-  await t.test("dash --replay steps through it", { skip: !HAS_TMUX }, async (inner) => {
+  await t.test("dash --replay steps through a recording", { skip: !HAS_TMUX }, async (inner) => {
     const terminal = Tmux.start(inner, [process.execPath, PROGRAM, "dash", "--replay", file], {
       columns: 120,
       rows: 40,
@@ -90,36 +93,47 @@ test("record: a run with faults", async (t) => {
     await terminal.shows(/^exit code 0/mu);
   });
 
-  await t.test("--animate draws its failover without scripts or paths", async () => {
-    await quorate.fail(2, "dash", "--replay", file, "--animate");
-    await quorate.succeed("dash", "--replay", file, "--svg", at("failover.svg"), "--animate");
-    const picture = readFileSync(at("failover.svg"), "utf8");
-    const steps = Number(/Step 1 of (\d+)/u.exec(picture)?.[1]);
-    for (const text of ["@keyframes", "RequestVote", `Step ${steps} of`]) {
-      assert.ok(picture.includes(text), text);
-    }
-    assert.ok(!picture.includes("<script") && !picture.includes(quorate.stateHome));
-  });
-
-  await t.test("its test passes, and fails with a core that does otherwise", async () => {
-    assert.match(
-      (await quorate.runApart(["record", "--from", file, "--as-test", at("run.test.mjs")])).stdout,
-      /with the same outputs/u,
-    );
-    const typo = ["record", "--from", at("typo"), "--as-test", at("run.test.mjs"), "--force"];
-    assert.notEqual((await quorate.runApart(typo)).code, 0);
-    assert.equal(await runTest(at("run.test.mjs")), "passed");
-    assert.match(
-      await runTest(
-        at("run.test.mjs"),
-        withBug(quorate, "leader.heartbeatElapsedTicks += 1", "leader.heartbeatElapsedTicks += 2"),
-      ),
-      /output differs/u,
-    );
-  });
+  await t.test(
+    "dash --animate exports a recorded failover as an SVG without scripts or local paths",
+    async () => {
+      await quorate.fail(2, "dash", "--replay", file, "--animate");
+      await quorate.succeed("dash", "--replay", file, "--svg", at("failover.svg"), "--animate");
+      const picture = readFileSync(at("failover.svg"), "utf8");
+      const steps = Number(/Step 1 of (\d+)/u.exec(picture)?.[1]);
+      for (const text of ["@keyframes", "RequestVote", `Step ${steps} of`]) {
+        assert.ok(picture.includes(text), text);
+      }
+      assert.ok(!picture.includes("<script") && !picture.includes(quorate.stateHome));
+    },
+  );
 
   await t.test(
-    "pictures keep text as text; a cut or re-encoded file is read, and a damaged one named",
+    "a test generated from a recording passes, and fails if the Raft core's behaviour changes",
+    async () => {
+      assert.match(
+        (await quorate.runApart(["record", "--from", file, "--as-test", at("run.test.mjs")]))
+          .stdout,
+        /with the same outputs/u,
+      );
+      const typo = ["record", "--from", at("typo"), "--as-test", at("run.test.mjs"), "--force"];
+      assert.notEqual((await quorate.runApart(typo)).code, 0);
+      assert.equal(await runTest(at("run.test.mjs")), "passed");
+      assert.match(
+        await runTest(
+          at("run.test.mjs"),
+          withBug(
+            quorate,
+            "leader.heartbeatElapsedTicks += 1",
+            "leader.heartbeatElapsedTicks += 2",
+          ),
+        ),
+        /output differs/u,
+      );
+    },
+  );
+
+  await t.test(
+    "HTML and SVG exports escape markup, accept a truncated recording, and report a damaged line",
     async () => {
       const wild = recorded()
         .replaceAll("leads term", "<script>alert(1)</script>")
@@ -147,7 +161,7 @@ test("record: a run with faults", async (t) => {
   );
 });
 
-test("record --as-test: the test of an incident fails until its bug is gone", async (t) => {
+test("record --as-test: the test generated from an incident fails with the bug and passes without it", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const bug = withBug(quorate, MAJORITY, "state.persistence.durableIndex");
   const file = join(quorate.stateHome, "incident.test.mjs");
@@ -164,7 +178,7 @@ test("record --as-test: the test of an incident fails until its bug is gone", as
   assert.equal(await runTest(file), "passed");
 });
 
-test("a node that a bug ends leaves its trace, of which a test is made", async (t) => {
+test("a crashed node writes a trace that can be exported as a test", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const bug = withBug(
     quorate,

@@ -222,22 +222,28 @@ async function takeOverLocalCluster(t: TestContext, programs: ReleasedPrograms):
 for (const release of RELEASES) {
   const commands =
     release === "787ceaa" ? COMMANDS : [COMMANDS[0], ...STORE_COMMANDS, ...COMMANDS.slice(1)];
-  testWith(release, "every command and every flag is still there", compareHelp);
-  testWith(release, "every JSON field and every exit code is still there", (t, programs) =>
-    compareJson(t, programs, commands),
+  testWith(
+    release,
+    "the current CLI still has every command and flag of that release",
+    compareHelp,
   );
-  testWith(release, "its library and its command work with today's nodes", useTodaysNodes);
+  testWith(
+    release,
+    "the current CLI keeps every JSON field and exit code of that release",
+    (t, programs) => compareJson(t, programs, commands),
+  );
+  testWith(release, "the released client library and CLI work with current nodes", useTodaysNodes);
 }
 testWith(
   "179b542",
-  "its local cluster and its export work with today's command",
+  "the current CLI can manage that release's local cluster and import its export",
   takeOverLocalCluster,
 );
 
 for (const release of RELEASES) {
   testWith(
     release,
-    "the command refuses a secure local cluster, and leaves it alone",
+    "the old CLI refuses a secure local cluster, and leaves its files untouched",
     async (t, programs) => {
       const stateHome = temporaryFolder(t);
       const directory = join(stateHome, "quorate", "demo");

@@ -143,7 +143,7 @@ const STEPS: Readonly<Record<string, (node: Daemon) => Promise<unknown>>> = {
 };
 
 test(
-  "restore.md: kill -9 of the command and all nodes at each step",
+  "restore.md: a restore can be completed after kill -9 of the command and all nodes at each step",
   { skip: !IS_LONG },
   async (t) => {
     const site = await Site.found(t);

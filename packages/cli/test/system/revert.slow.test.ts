@@ -27,7 +27,7 @@ function terminalOf(shell: ManualShell): ManualShell {
   return shell;
 }
 
-test("revert: previews, asks, keeps a later change, and prints commands that work", async (t) => {
+test("revert: asks after a preview, skips keys changed since the preview, and prints a working undo command", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const shell = terminalOf(new ManualShell(t, quorate));
   await quorate.up("-n", "1");
@@ -75,7 +75,7 @@ test("revert: previews, asks, keeps a later change, and prints commands that wor
   assert.match((await quorate.fail(1, ...revert, "-y")).stderr, /compacted.*runbook/su);
 });
 
-test("runbooks.md: deleted keys come back from the history, and from the archive", async (t) => {
+test("runbooks.md: deleted keys can be restored from the history and from the archive", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const shell = terminalOf(new ManualShell(t, quorate));
   const blocks = blocksOf("docs/guides/runbooks.md#Keys were deleted by mistake", "sh");

@@ -68,7 +68,7 @@ const curl = (firstPort: number): string => `exec "${process.execPath}" -e '
   fetch("http://127.0.0.1:" + (${firstPort - 1} + Number(host)) + path)
     .then((reply) => reply.text()).then(console.log);' "$2"`;
 
-test("runbooks: every alert has one, and its commands work as printed", async (t) => {
+test("every alert has a runbook, whose commands work as printed", async (t) => {
   const alerts = new Set(read("monitoring/alerts.yml").match(/(?<=alert: )\w+/gu));
   assert.deepEqual(new Set(SECTIONS.keys()), new Set(["", ...alerts]));
   const quorate = await LocalQuorate.prepare(t, 13);
@@ -124,7 +124,7 @@ async function checkNames(httpPort: number): Promise<void> {
   }
 }
 
-test("up --http-listen: refuses ports that cannot work, and is remembered for later starts", async (t) => {
+test("up --http-listen: rejects unusable ports, and remembers the setting for nodes started later", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 12);
   const { basePort } = quorate;
   const flags = ["up", "--base-port", String(basePort), "--http-listen"];

@@ -9,7 +9,7 @@ import { LocalQuorate } from "./local-quorate.ts";
 const PASSWORD = "correct horse battery";
 const PATIENT = ["--timeout", "60s"];
 
-test("up --secure: local commands are the admin, and others need credentials", async (context) => {
+test("up --secure: local commands run as the admin, and other clients need credentials", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 2);
   const folder = join(quorate.stateHome, "quorate", "demo");
   const [key, shop] = [join(folder, "cluster.key"), join(quorate.stateHome, "shop.creds")];
@@ -26,26 +26,34 @@ test("up --secure: local commands are the admin, and others need credentials", a
   await asAdmin("put", "secret/a", "1");
   await asAdmin("user", "add", "shop", "--readwrite", "shop/", "--out", shop);
 
-  await context.test("its key is private, and its status names the mode", async () => {
-    assert.equal(statSync(key).mode & 0o777, 0o600);
-    await until("the mode", async () =>
-      (await quorate.run(["status"])).stderr.includes("Security: TLS required, authentication on."),
-    );
-  });
-
-  await context.test("without credentials a command exits 10, and says what to add", async () => {
-    for (const command of [
-      ["get", "secret/a"],
-      ["status", "--wait", "healthy"],
-    ]) {
-      const { stdout, stderr } = await quorate.fail(10, ...endpoints, ...command);
-      assert.equal(stdout, "");
-      assert.match(stderr, /the cluster requires credentials[^]*--credentials FILE/u);
-    }
-  });
+  await context.test(
+    "a secure cluster's key file has mode 600, and status reports TLS and authentication",
+    async () => {
+      assert.equal(statSync(key).mode & 0o777, 0o600);
+      await until("the mode", async () =>
+        (await quorate.run(["status"])).stderr.includes(
+          "Security: TLS required, authentication on.",
+        ),
+      );
+    },
+  );
 
   await context.test(
-    "a user with one prefix can use the commands there, and no others",
+    "a command without credentials exits 10 and suggests --credentials",
+    async () => {
+      for (const command of [
+        ["get", "secret/a"],
+        ["status", "--wait", "healthy"],
+      ]) {
+        const { stdout, stderr } = await quorate.fail(10, ...endpoints, ...command);
+        assert.equal(stdout, "");
+        assert.match(stderr, /the cluster requires credentials[^]*--credentials FILE/u);
+      }
+    },
+  );
+
+  await context.test(
+    "a user restricted to one prefix can run commands on that prefix, and is denied elsewhere",
     async () => {
       const file = join(quorate.stateHome, "shop.jsonl");
       await quorate.succeed(...asShop, "put", "shop/a", "1");
@@ -77,18 +85,21 @@ test("up --secure: local commands are the admin, and others need credentials", a
     },
   );
 
-  await context.test("that user is told what its role hides", async () => {
-    assert.equal(await onceAnswered(...asShop, "status", "--wait", "healthy"), 0);
-    await until("the note", async () =>
-      (await quorate.run([...asShop, "status"])).stderr.includes("Without the role monitor"),
-    );
-    await until("the refusal", async () =>
-      (await quorate.run([...asShop, "why"])).stderr.includes("why needs the role monitor"),
-    );
-    await until("the refusal", async () =>
-      (await quorate.run([...asShop, "heal"])).stderr.includes("needs the role faults"),
-    );
-  });
+  await context.test(
+    "status, why and heal name the role that a restricted user lacks",
+    async () => {
+      assert.equal(await onceAnswered(...asShop, "status", "--wait", "healthy"), 0);
+      await until("the note", async () =>
+        (await quorate.run([...asShop, "status"])).stderr.includes("Without the role monitor"),
+      );
+      await until("the refusal", async () =>
+        (await quorate.run([...asShop, "why"])).stderr.includes("why needs the role monitor"),
+      );
+      await until("the refusal", async () =>
+        (await quorate.run([...asShop, "heal"])).stderr.includes("needs the role faults"),
+      );
+    },
+  );
 
   await context.test("verify does not pass for a user whose writes are denied", async () => {
     await asAdmin("user", "grant-role", "shop", "monitor");
@@ -99,7 +110,7 @@ test("up --secure: local commands are the admin, and others need credentials", a
   });
 
   await context.test(
-    "--user is that user and not the admin, and no password is printed",
+    "--user logs in as the given user instead of the admin, and never prints the password",
     async () => {
       const added = await quorate.run(
         [...PATIENT, "user", "passwd", "shop", "--password-stdin"],
@@ -121,7 +132,7 @@ test("up --secure: local commands are the admin, and others need credentials", a
   );
 
   await context.test(
-    "a lost cluster.json is rebuilt as secure, and a lost key is named",
+    "a secure cluster stays secure after cluster.json is rebuilt, and a missing key file is reported",
     async () => {
       await quorate.succeed("kill", "n1");
       rmSync(join(folder, "cluster.json"));
@@ -136,10 +147,13 @@ test("up --secure: local commands are the admin, and others need credentials", a
     },
   );
 
-  await context.test("it grows, and down --purge leaves no key", async () => {
-    await quorate.succeed("add-node");
-    assert.equal(await asAdmin("get", "secret/a"), "1\n");
-    await quorate.succeed("down", "--purge", "-y");
-    assert.equal(existsSync(folder), false);
-  });
+  await context.test(
+    "a secure local cluster can add a node, and down --purge deletes its key",
+    async () => {
+      await quorate.succeed("add-node");
+      assert.equal(await asAdmin("get", "secret/a"), "1\n");
+      await quorate.succeed("down", "--purge", "-y");
+      assert.equal(existsSync(folder), false);
+    },
+  );
 });

@@ -8,7 +8,7 @@ import { realTimeMs } from "@quorate/testkit/real-time";
 import { isSlow, SLOW } from "@quorate/wire";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("up --slow: messages travel, and a killed leader is noticed by its silence alone", async (t) => {
+test("up --slow: messages are delayed, and a killed leader is detected only by the election timeout", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const tookMs = async (...args: string[]): Promise<number> => {
     const beganMs = realTimeMs();

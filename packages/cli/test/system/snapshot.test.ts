@@ -24,7 +24,7 @@ function folderIn({ stateHome }: LocalQuorate): string {
   return folder;
 }
 
-test("snapshot save survives its source, and needs --stale without a quorum", async (t) => {
+test("snapshot save continues from another node if its source dies, and needs --stale without a quorum", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   await quorate.up();
   const endpoints = [`127.0.0.1:${quorate.basePort}`];
@@ -80,7 +80,7 @@ test("snapshot save survives its source, and needs --stale without a quorum", as
   assert.deepEqual(readdirSync(folder), ["a.snap"]);
 });
 
-test("on a secure cluster a backup needs the role backup, and has the users", async (t) => {
+test("on a secure cluster, snapshot save requires the backup role and includes the users", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   await quorate.up("-n", "1", "--secure");
   const folder = folderIn(quorate);

@@ -40,7 +40,7 @@ async function openAccounts(quorate: LocalQuorate): Promise<() => Promise<void>>
   };
 }
 
-test(`${PAGE}: its commands print what it shows`, async (t) => {
+test(`${PAGE}: the example commands print the documented output`, async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const shell = new ManualShell(t, quorate);
   symlinkSync(join(REPOSITORY, "docs"), join(shell.folder, "docs"));
@@ -61,7 +61,7 @@ test(`${PAGE}: its commands print what it shows`, async (t) => {
   assert.match(await quorate.succeed("query", "accounts", "-o", "json"), /"balance": 80/u);
 });
 
-test("up --secure --app: the user of its hint can send commands and queries", async (t) => {
+test("up --secure --app: a user created with the suggested command can send commands and queries", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   await quorate.up("-n", "1", "--secure", "--app", LEDGER);
   const [hint = ""] = /user add .* --out/u.exec(await quorate.succeed("up")) ?? [];
@@ -71,7 +71,7 @@ test("up --secure --app: the user of its hint can send commands and queries", as
   assert.match(await quorate.succeed("--credentials", file, "query", "accounts"), /ann/u);
 });
 
-test(`${PAGE}: its test crashes the ledger`, async (t) => {
+test(`${PAGE}: the example crash test of the ledger passes`, async (t) => {
   const [ledger = "", source = "", ...others] = programsOf(PAGE);
   assert.equal(
     ledger.trim(),
@@ -89,7 +89,7 @@ async function stepsToLead(quorate: LocalQuorate, id: string): Promise<string[]>
   return (await quorate.status()).leader === id ? [] : [`move-leader ${id}`];
 }
 
-test("up --app: the cluster keeps its module through faults, restarts, a recovery and a restore", async (t) => {
+test("up --app: the application keeps working through faults, restarts, a recovery and a restore", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 4);
   await quorate.up("--app", LEDGER);
   const transfer = await openAccounts(quorate);
@@ -157,7 +157,7 @@ test("up --app: no check runs the module beside a lone node, and a throwing modu
   await transfer();
 });
 
-test("a version that hashes differently passes both gates of a rolling restart, given a hashVersion", async (t) => {
+test("with a new hashVersion, nodes stay healthy and ready during a rolling change of the state hash", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 6);
   const first = ledgerWith(quorate, "v1", "hash() { return this.save(); }");
   await quorate.up("--app", first, "--http-listen", String(quorate.basePort + 3));

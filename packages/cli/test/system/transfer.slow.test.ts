@@ -114,7 +114,7 @@ async function endOf(child: ChildProcess): Promise<readonly [code: number | null
   return [code, errors];
 }
 
-test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context) => {
+test(`export and import of ${KEYS} keys can both be interrupted and resumed`, async (context) => {
   const quorate = await LocalQuorate.prepare(context, 4);
   await quorate.up();
   const endpoints = [0, 1, 2].map((node) => `127.0.0.1:${quorate.basePort + node}`);
@@ -152,7 +152,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
     };
   };
 
-  await context.test("import goes on after Ctrl-C, and while the leader is killed", async () => {
+  await context.test("import can be resumed after Ctrl-C, and survives a leader kill", async () => {
     const firstChange = await watchStore();
     const first = quorate.spawn(["import", "-"]);
     first.stdin?.on("error", () => undefined);
@@ -176,7 +176,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
     assert.equal(await digestOf(client), expected);
   });
 
-  await context.test("export goes on after Ctrl-C, and after a file was cut off", async () => {
+  await context.test("export --resume completes a file after Ctrl-C or truncation", async () => {
     const peak = await measured("export", whole);
     assert.ok(peak < PEAK_MAX_MIB, `it had ${peak} MiB`);
     const child = quorate.spawn(["export"]);
@@ -204,7 +204,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
     );
   });
 
-  await context.test("export goes on while the leader is killed", async () => {
+  await context.test("export completes although the leader is killed midway", async () => {
     await quorate.succeed("start");
     const child = quorate.spawn(["export"]);
     const ended = endOf(child);
@@ -217,7 +217,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
   });
 
   await context.test(
-    "export: what is compacted meanwhile cannot be finished, and is said",
+    "export --resume fails with a clear error if the export's revision was compacted",
     async () => {
       const late = inFolder("late");
       await pipeline(createReadStream(whole, { end: 100_000 }), createWriteStream(`${late}.part`));
@@ -233,22 +233,25 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
     },
   );
 
-  await context.test("another cluster gets the same bytes, and nothing twice", async () => {
-    const port = String(quorate.basePort + 3);
-    await quorate.succeed("up", "--name", "other", "-n", "1", "--base-port", port);
-    const peak = await measured("import", whole, "--name", "other");
-    assert.ok(peak < PEAK_MAX_MIB, `it had ${peak} MiB`);
-    const again = await quorate.succeed("import", whole, "--name", "other");
-    assert.equal(again, `imported 0 keys; ${KEYS} already existed\n`);
-    await quorate.succeed("export", copy, "--name", "other");
-    const other = new QuorateClient({ endpoints: [`127.0.0.1:${port}`] });
-    context.after(() => other.close());
-    assert.equal(await digestOf(other), expected);
-    // The first line has the revision.
-    const headBytes = (path: string) => readFileSync(path).indexOf("\n") + 1;
-    assert.equal(
-      await hashOfFile(copy, headBytes(copy)),
-      await hashOfFile(whole, headBytes(whole)),
-    );
-  });
+  await context.test(
+    "importing an export into another cluster copies the same bytes, and a repeat writes nothing",
+    async () => {
+      const port = String(quorate.basePort + 3);
+      await quorate.succeed("up", "--name", "other", "-n", "1", "--base-port", port);
+      const peak = await measured("import", whole, "--name", "other");
+      assert.ok(peak < PEAK_MAX_MIB, `it had ${peak} MiB`);
+      const again = await quorate.succeed("import", whole, "--name", "other");
+      assert.equal(again, `imported 0 keys; ${KEYS} already existed\n`);
+      await quorate.succeed("export", copy, "--name", "other");
+      const other = new QuorateClient({ endpoints: [`127.0.0.1:${port}`] });
+      context.after(() => other.close());
+      assert.equal(await digestOf(other), expected);
+      // The first line has the revision.
+      const headBytes = (path: string) => readFileSync(path).indexOf("\n") + 1;
+      assert.equal(
+        await hashOfFile(copy, headBytes(copy)),
+        await hashOfFile(whole, headBytes(whole)),
+      );
+    },
+  );
 });

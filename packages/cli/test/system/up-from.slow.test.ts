@@ -17,7 +17,7 @@ function write(quorate: LocalQuorate, name: string, content: Uint8Array): string
   return path;
 }
 
-test("up --from: a killed restore must be finished, and a bad file deletes nothing", async (t) => {
+test("up --from: an interrupted restore must be completed first, and an invalid backup deletes no data", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const good = write(quorate, "good.backup", bytes);
   const description = join(quorate.stateHome, "quorate", "demo", "cluster.json");

@@ -13,11 +13,11 @@ interface UpResult {
   readonly started: readonly string[];
 }
 
-test("up, kill, start: what they refuse and what they do, on one cluster of three", async (context) => {
+test("up, kill and start handle conflicts and failures on a three-node cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
 
   await context.test(
-    "up: two at once make one cluster, and neither calls it a conflict",
+    "up: two concurrent runs both succeed and create a single cluster",
     async () => {
       const arguments_ = ["up", "--base-port", String(quorate.basePort), "-o", "json"];
       const [one, other] = await Promise.all([
@@ -35,19 +35,22 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
     },
   );
 
-  await context.test("up: nodes outlive the terminal: they are in sessions of their own", () => {
-    const processes = quorate.livingProcesses();
-    assert.equal(processes.length, 3);
-    if (process.platform !== "linux") return;
-    for (const { pid } of processes) {
-      const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-      const [, , group, session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-      assert.deepEqual([group, session], [String(pid), String(pid)]);
-    }
-  });
+  await context.test(
+    "up: each node runs in its own process session, so it outlives the terminal",
+    () => {
+      const processes = quorate.livingProcesses();
+      assert.equal(processes.length, 3);
+      if (process.platform !== "linux") return;
+      for (const { pid } of processes) {
+        const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+        const [, , group, session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+        assert.deepEqual([group, session], [String(pid), String(pid)]);
+      }
+    },
+  );
 
   await context.test(
-    "up: repeated it says that the cluster runs, and starts what is down",
+    "up: a repeated run leaves running nodes alone and starts the nodes that are down",
     async () => {
       const pids = quorate.livingProcesses().map(({ pid }) => pid);
       assert.match(await quorate.up("-n", "3"), /^Cluster "demo" is already running\./u);
@@ -62,19 +65,22 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
     },
   );
 
-  await context.test("up: another shape is a conflict, exit 9, and nothing changes", async () => {
-    const { stderr } = await quorate.fail(9, "up", "-n", "5");
-    assert.match(
-      stderr,
-      /already exists with different settings\n {2}why: {2}it has 3 nodes, not 5/u,
-    );
-    assert.match(stderr, /add-node --name demo/u);
-    assert.doesNotMatch(stderr, /--fresh/u);
-    assert.equal(quorate.livingProcesses().length, 3);
-  });
+  await context.test(
+    "up: a different node count for an existing cluster exits 9 and changes nothing",
+    async () => {
+      const { stderr } = await quorate.fail(9, "up", "-n", "5");
+      assert.match(
+        stderr,
+        /already exists with different settings\n {2}why: {2}it has 3 nodes, not 5/u,
+      );
+      assert.match(stderr, /add-node --name demo/u);
+      assert.doesNotMatch(stderr, /--fresh/u);
+      assert.equal(quorate.livingProcesses().length, 3);
+    },
+  );
 
   await context.test(
-    "up: a cluster under another name on the same ports is told whose nodes are there",
+    "up: if another cluster uses the ports, the error names that cluster and its node",
     async () => {
       const args = ["up", "--name", "second", "--base-port", String(quorate.basePort)];
       const { stderr } = await quorate.fail(9, ...args);
@@ -99,7 +105,7 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
     writeFileSync(join(quorate.nodeDirectory("n1"), "run.json"), JSON.stringify(own));
   });
 
-  await context.test("kill: several nodes are signalled only if all of them run", async () => {
+  await context.test("kill: signals no node unless all the named nodes are running", async () => {
     await quorate.succeed("kill", "n3");
     const { stderr } = await quorate.fail(1, "kill", "n1", "n3");
     assert.match(stderr, /n3 is not running: nothing was signalled/u);
@@ -110,7 +116,7 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
   });
 
   await context.test(
-    "start: a node that cannot start says why, in its own words, once",
+    "start: if a node fails to start, the node's own error is printed once",
     async () => {
       await quorate.succeed("start");
       await quorate.succeed("stop", "n1");
@@ -140,7 +146,7 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
   );
 });
 
-test("up: a taken port is a conflict, exit 9, before anything was started", async (context) => {
+test("up: exits 9 without starting any node if a port is in use", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   const stranger = createServer().listen(quorate.basePort + 1, "127.0.0.1");
   context.after(() => stranger.close());
@@ -153,7 +159,7 @@ test("up: a taken port is a conflict, exit 9, before anything was started", asyn
   assert.equal(existsSync(join(quorate.stateHome, "quorate", "demo")), false);
 });
 
-test("up: the ways past a port that another cluster took lead past it", async (context) => {
+test("up: both commands suggested for a port conflict with another cluster work", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1", "--name", "first");
   await quorate.succeed("down", "--name", "first");
@@ -167,7 +173,7 @@ test("up: the ways past a port that another cluster took lead past it", async (c
   await quorate.succeed("up", "--name", "first");
 });
 
-test("up: Ctrl-C while it waits rolls back what it started", async (context) => {
+test("up: Ctrl-C during the first start stops the nodes and deletes the new cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   const child = quorate.spawn(["up", "--base-port", String(quorate.basePort)]);
   assert.ok(child.stdout !== null);
@@ -181,7 +187,7 @@ test("up: Ctrl-C while it waits rolls back what it started", async (context) => 
   assert.equal(existsSync(join(quorate.stateHome, "quorate", "demo")), false);
 });
 
-test("up --fresh: deletes the data of the last time, after -y", async (context) => {
+test("up --fresh: deletes the previous data only when confirmed with -y", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up("-n", "2");
   await quorate.succeed("put", "old", "1");
@@ -224,7 +230,7 @@ test("up --fresh: keeps the ports, and deletes nothing if the new cluster cannot
   }
 });
 
-test("up --dir: logs and data are there; down --purge leaves what is not the cluster's", async (context) => {
+test("up --dir stores node files in the given folder, and down --purge keeps unrelated files there", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   const folder = join(quorate.stateHome, "elsewhere");
   await quorate.up("-n", "1", "--dir", folder);
@@ -234,7 +240,7 @@ test("up --dir: logs and data are there; down --purge leaves what is not the clu
   assert.deepEqual(readdirSync(folder), ["mine.txt"]);
 });
 
-test("ps, start: a node that runs is found without its run file, which is written anew", async (context) => {
+test("ps and start find a running node whose run.json is lost, and the file is recreated", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up("-n", "2");
   const before = quorate.runFile("n2");
@@ -252,7 +258,7 @@ test("ps, start: a node that runs is found without its run file, which is writte
   assert.match(await quorate.succeed("down"), /^Stopped n1, n2\./u);
 });
 
-test("targets: --name goes before QUORATE_ENDPOINTS, which goes before the local cluster", async (context) => {
+test("--name overrides QUORATE_ENDPOINTS, which overrides the default local cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up("-n", "1");
   const environment = { QUORATE_ENDPOINTS: "127.0.0.1:1" };
@@ -266,7 +272,7 @@ test("targets: --name goes before QUORATE_ENDPOINTS, which goes before the local
   assert.equal(await endOf("status", "--endpoints", `127.0.0.1:${quorate.basePort}`), 0);
 });
 
-test("up: its nodes ignore the variables that the shell has for a daemon", async (context) => {
+test("up: local nodes ignore QUORATED_* variables in the shell's environment", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   const variables = { QUORATED_CONFIG: "/nonexistent/quorate.json", QUORATED_SECURE: "true" };
   const up = quorate.spawn(["up", "-n", "1", "--base-port", String(quorate.basePort)], variables);

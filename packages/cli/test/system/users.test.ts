@@ -9,7 +9,7 @@ import { QuorateClient, type RequestError } from "@quorate/client/lib";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("users and roles", async (context) => {
+test("the user and role commands manage access on a secure cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1", "--secure");
   const file = (name: string): string => join(quorate.stateHome, name);
@@ -23,7 +23,7 @@ test("users and roles", async (context) => {
   const shop = ["--credentials", file("shop.creds")];
 
   await context.test(
-    "user add: one private file gives access to the prefixes, and no more",
+    "user add: writes an owner-only credentials file that gives access only to the granted prefixes",
     async () => {
       const prefixes = ["--read", "shop/", "--write", "shop/", "--read", "config/"];
       await quorate.succeed("user", "add", "shop", ...prefixes, "--out", file("shop.creds"));
@@ -40,53 +40,62 @@ test("users and roles", async (context) => {
     },
   );
 
-  await context.test("auth pem: writes a user's files, and replaces no other key", async () => {
-    const { ca, certificate, key } = JSON.parse(readFileSync(file("shop.creds"), "utf8"));
-    const names = ["ca", "cert", "key"].map((name) => file(`pem/${name}.pem`));
-    const printed = await quorate.succeed(...shop, "auth", "pem", file("pem"));
-    assert.deepEqual(
-      names.map((name) => readFileSync(name, "utf8")),
-      [ca, certificate, key],
-    );
-    assert.equal(statSync(file("pem/key.pem")).mode & 0o777, 0o600);
-    assert.match(printed, /^export ETCDCTL_KEY=.*pem\/key\.pem'?$/mu);
-    assert.equal(await quorate.succeed(...shop, "auth", "pem", file("pem")), printed);
-    writeFileSync(file("pem/key.pem"), "another key");
-    assert.match(await refusal(...shop, "auth", "pem", file("pem")), /holds other credentials/u);
-    assert.match(await refusal("auth", "pem", file("admin")), /a user's credentials file/u);
-  });
-
-  await context.test("user add: a refusal leaves neither a user nor a changed file", async () => {
-    const before = readFileSync(file("shop.creds"), "utf8");
-    const again = await quorate.fail(1, "user", "add", "shop", "--out", file("shop.creds"));
-    assert.match(again.stderr, /already exists[^]*user credentials shop/u);
-    await quorate.fail(2, "user", "add", "web", "--out", file("shop.creds"));
-    await quorate.fail(3, "user", "add", "web", "--role", "typo", "--out", file("web.creds"));
-    await quorate.fail(1, "user", "add", "web", "--out", file("missing/web.creds"));
-    await quorate.fail(2, "user", "add", "web", "--readwrite", "", "--no-password");
-    await quorate.fail(2, "user", "add", "web");
-    assert.equal(readFileSync(file("shop.creds"), "utf8"), before);
-    assert.equal(existsSync(file("web.creds")), false);
-    assert.deepEqual(
-      (await json("user", "list")).users.map(({ name }: { name: string }) => name),
-      ["shop"],
-    );
-  });
-
-  await context.test("user credentials: both certificates work until one is revoked", async () => {
-    writeFileSync(file("old.creds"), readFileSync(file("shop.creds")));
-    const [{ serial }] = (await json("user", "get", "shop")).certificates;
-    await quorate.succeed("user", "credentials", "shop", "--out", file("shop.creds"));
-    const old = ["--credentials", file("old.creds"), "get", "shop/a"];
-    await quorate.succeed(...old);
-    await quorate.fail(3, "user", "revoke-certificate", "shop", `${serial}0`);
-    await quorate.succeed("user", "revoke-certificate", "shop", serial.toUpperCase());
-    assert.match(await refusal(...old), /certificate/u);
-    await quorate.succeed(...shop, "get", "shop/a");
-  });
+  await context.test(
+    "auth pem: writes a user's PEM files, and refuses to overwrite a different key",
+    async () => {
+      const { ca, certificate, key } = JSON.parse(readFileSync(file("shop.creds"), "utf8"));
+      const names = ["ca", "cert", "key"].map((name) => file(`pem/${name}.pem`));
+      const printed = await quorate.succeed(...shop, "auth", "pem", file("pem"));
+      assert.deepEqual(
+        names.map((name) => readFileSync(name, "utf8")),
+        [ca, certificate, key],
+      );
+      assert.equal(statSync(file("pem/key.pem")).mode & 0o777, 0o600);
+      assert.match(printed, /^export ETCDCTL_KEY=.*pem\/key\.pem'?$/mu);
+      assert.equal(await quorate.succeed(...shop, "auth", "pem", file("pem")), printed);
+      writeFileSync(file("pem/key.pem"), "another key");
+      assert.match(await refusal(...shop, "auth", "pem", file("pem")), /holds other credentials/u);
+      assert.match(await refusal("auth", "pem", file("admin")), /a user's credentials file/u);
+    },
+  );
 
   await context.test(
-    "role: a range is granted, shown and revoked with etcdctl's words",
+    "user add: a refused command creates no user and changes no file",
+    async () => {
+      const before = readFileSync(file("shop.creds"), "utf8");
+      const again = await quorate.fail(1, "user", "add", "shop", "--out", file("shop.creds"));
+      assert.match(again.stderr, /already exists[^]*user credentials shop/u);
+      await quorate.fail(2, "user", "add", "web", "--out", file("shop.creds"));
+      await quorate.fail(3, "user", "add", "web", "--role", "typo", "--out", file("web.creds"));
+      await quorate.fail(1, "user", "add", "web", "--out", file("missing/web.creds"));
+      await quorate.fail(2, "user", "add", "web", "--readwrite", "", "--no-password");
+      await quorate.fail(2, "user", "add", "web");
+      assert.equal(readFileSync(file("shop.creds"), "utf8"), before);
+      assert.equal(existsSync(file("web.creds")), false);
+      assert.deepEqual(
+        (await json("user", "list")).users.map(({ name }: { name: string }) => name),
+        ["shop"],
+      );
+    },
+  );
+
+  await context.test(
+    "user credentials: the old certificate keeps working beside the new certificate until it is revoked",
+    async () => {
+      writeFileSync(file("old.creds"), readFileSync(file("shop.creds")));
+      const [{ serial }] = (await json("user", "get", "shop")).certificates;
+      await quorate.succeed("user", "credentials", "shop", "--out", file("shop.creds"));
+      const old = ["--credentials", file("old.creds"), "get", "shop/a"];
+      await quorate.succeed(...old);
+      await quorate.fail(3, "user", "revoke-certificate", "shop", `${serial}0`);
+      await quorate.succeed("user", "revoke-certificate", "shop", serial.toUpperCase());
+      assert.match(await refusal(...old), /certificate/u);
+      await quorate.succeed(...shop, "get", "shop/a");
+    },
+  );
+
+  await context.test(
+    "role: a key range permission is granted, listed and revoked with etcdctl's syntax",
     async () => {
       await quorate.succeed("role", "add", "readers");
       await quorate.succeed("role", "grant-permission", "readers", "read", "a", "m");
@@ -105,7 +114,7 @@ test("users and roles", async (context) => {
   );
 
   await context.test(
-    "user passwd: a password from a Windows file works, until it is changed",
+    "user passwd: a password piped in with a BOM and CRLF works until it is changed",
     async () => {
       const added = await quorate.run(
         ["user", "add", "alice", "--password-stdin"],
@@ -120,20 +129,23 @@ test("users and roles", async (context) => {
     },
   );
 
-  await context.test("user delete: a later user of that name inherits nothing", async () => {
-    await quorate.succeed("user", "delete", "shop");
-    assert.deepEqual((await json("role", "list")).roles, []);
-    await quorate.succeed("user", "add", "shop", "--readwrite", "shop/", "--no-password");
-    assert.match(await refusal(...shop, "get", "shop/a"), /certificate/u);
-  });
+  await context.test(
+    "user delete: a new user with the same name inherits no role or certificate",
+    async () => {
+      await quorate.succeed("user", "delete", "shop");
+      assert.deepEqual((await json("role", "list")).roles, []);
+      await quorate.succeed("user", "add", "shop", "--readwrite", "shop/", "--no-password");
+      assert.match(await refusal(...shop, "get", "shop/a"), /certificate/u);
+    },
+  );
 
-  await context.test("auth disable: the setting `secure` forbids it", async () => {
+  await context.test("auth disable is refused on a cluster with the `secure` setting", async () => {
     await quorate.fail(1, "auth", "disable");
     assert.equal((await json("auth", "status")).isAuthEnabled, true);
   });
 
   await context.test(
-    "client.auth: changes apply together, and errors quote no password",
+    "client.auth: changes are atomic, and errors never contain a password",
     async () => {
       await using admin = new QuorateClient({
         endpoints: [`127.0.0.1:${quorate.basePort}`],

@@ -104,12 +104,12 @@ function withStaleRead(lines: readonly string[]): string {
   assert.fail("no key was read after it had been overwritten");
 }
 
-test("verify: on one cluster of three", async (context) => {
+test("quorate verify runs against a real three-node cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
 
   await context.test(
-    "verify: kill, pause and partition happen, nothing goes wrong, and all is as before",
+    "verify: passes under kills, pauses and partitions, and leaves the cluster as it was",
     async () => {
       const history = join(quorate.stateHome, "history.ndjson");
       const result = await verifyLongEnough(quorate, history);
@@ -134,7 +134,7 @@ test("verify: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "verify: faults that are out of reach are refused by name; nothing was done",
+    "verify: refuses the kill fault for a remote cluster, and suggests the faults that are possible",
     async () => {
       const endpoints = [0, 1, 2].map((at) => `127.0.0.1:${quorate.basePort + at}`).join(",");
       const args = ["--endpoints", endpoints, "verify", "--clients", "4", "--rate", "100"];
@@ -153,7 +153,7 @@ test("verify: on one cluster of three", async (context) => {
   );
 
   await context.test(
-    "verify: Ctrl-C heals and starts again what the run has cut, paused and killed",
+    "verify: Ctrl-C undoes the injected faults, so that the cluster becomes healthy again",
     async () => {
       const child = quorate.spawn(
         "verify --duration 50s --faults kill,pause --clients 4 --rate 100".split(" "),

@@ -18,7 +18,7 @@ function run(program: string, args: readonly string[], PATH = "") {
   return spawnSync(program, args, { cwd: REPOSITORY, env: { ...WINDOWS, PATH }, encoding: "utf8" });
 }
 
-test("Windows: the commands and a clone's scripts name WSL", (t) => {
+test("Windows: the CLI, the daemon and the build script exit with advice to use WSL", (t) => {
   const path = temporaryFolder(t);
   symlinkSync(process.execPath, join(path, "node"));
   for (const { status, stdout, stderr } of [
@@ -31,7 +31,7 @@ test("Windows: the commands and a clone's scripts name WSL", (t) => {
   }
 });
 
-test("Windows: the client library works, and a cluster of daemons names WSL", async (t) => {
+test("Windows: the client library works, and startCluster with daemons advises using WSL", async (t) => {
   const { address } = await (await Daemons.start(t)).leader();
   const program = `
     import { QuorateClient } from "quorate/client";

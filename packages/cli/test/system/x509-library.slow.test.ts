@@ -22,14 +22,14 @@ async function printedBy(folder: string, ...args: string[]): Promise<string> {
     .stdout;
 }
 
-test("X.509 library: a command loads it only to sign something", async (t) => {
+test("the CLI loads the X.509 library only when it has to sign a certificate", async (t) => {
   const folder = temporaryFolder(t);
   const create = [PROGRAM, "key", "create", "cluster.key", "--cluster-id", "prod"];
   assert.match(await printedBy(folder, ...create), /Wrote.*loaded: true/su);
   assert.match(await printedBy(folder, ...create), /already.*loaded: false/su);
 });
 
-test("X.509 library: an embedded node issues its certificate without it in the host's thread, and lets the host exit", async (t) => {
+test("an embedded node issues its certificate without loading the X.509 library in the main thread", async (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(
     join(folder, "cluster.key"),
@@ -50,7 +50,7 @@ test("X.509 library: an embedded node issues its certificate without it in the h
   assert.match(printed, /^optional [\da-f]{8}\nloaded: false\n$/u);
 });
 
-test("X.509 library: neither the client library nor the node library contains it", () => {
+test("the client and node bundles do not contain the X.509 library", () => {
   const contains = (file: string): boolean =>
     readFileSync(join(REPOSITORY, file), "utf8").includes("X509CertificateGenerator");
   const files = [

@@ -61,7 +61,7 @@ async function rulesOf(args: readonly string[], variables: object = {}): Promise
   return target === undefined ? stderr : `${target.rule}; ${target.credentialsRule}`;
 }
 
-test("--config gives the members, the cluster and the key, which is relative to the file", async () => {
+test("--config supplies the members, the cluster ID and a key path relative to the configuration file", async () => {
   const { target } = await choose(["--config", CONFIG]);
   const members = [
     { name: "n1", address: "a.example:2" },
@@ -75,7 +75,7 @@ test("--config gives the members, the cluster and the key, which is relative to 
   assert.equal((await choose(["--credentials", SHOP])).target?.clusterKey, undefined);
 });
 
-test("flags come before variables, and credentials before a configuration's key", async () => {
+test("flags override environment variables, and explicit credentials override a configuration's cluster key", async () => {
   const cases: readonly (readonly [readonly string[], object, string])[] = [
     [[], { QUORATE_CREDENTIALS: SHOP }, "from QUORATE_CREDENTIALS; from QUORATE_CREDENTIALS"],
     [["--config", CONFIG, "--credentials", SHOP], {}, "from --config; from --credentials"],
@@ -105,7 +105,7 @@ test("flags come before variables, and credentials before a configuration's key"
   assert.deepEqual([target?.clusterId, target?.clusterKey], ["other", undefined]);
 });
 
-test("a wrong file or a missing password is a usage error that shows no secret", async () => {
+test("an invalid credentials file or a missing password is a usage error that prints no secret", async () => {
   const cases: readonly (readonly [readonly string[], RegExp])[] = [
     [["--credentials", CONFIG], /--credentials: .*(?:--config|not valid JSON)/u],
     [["--config", KEY], /holds credentials, not a configuration/u],

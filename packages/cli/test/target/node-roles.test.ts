@@ -8,7 +8,7 @@ import { resolveMembers } from "../../src/target/observed-cluster.ts";
 import { lastRoles } from "../../src/local-cluster/folders/last-role.ts";
 import { SyntheticCluster } from "../dash/synthetic.ts";
 
-test("follower picks a node that is not otherwise named, and leader the leader", () => {
+test("selectors: 'leader' picks the leader, and 'follower' picks a follower that is not already named", () => {
   const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
   const resolve = (...names: string[]): string => {
     const { report } = cluster.state;
@@ -23,7 +23,7 @@ test("follower picks a node that is not otherwise named, and leader the leader",
   assert.throws(() => resolve("leader"), /no eligible node is currently a leader/u);
 });
 
-test("a member that joined by itself can be named without its suffix, unless that is ambiguous", () => {
+test("an auto-joined member can be named without its ID suffix, unless that is ambiguous", () => {
   const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
   const resolve = (name: string, ...ids: string[]): string => {
     const nodes = ids.map((id) => ({ id, address: "" }));
@@ -35,7 +35,7 @@ test("a member that joined by itself can be named without its suffix, unless tha
   assert.throws(() => resolve("n3", "n3.old"), /there is no node "n3"/u);
 });
 
-test("a node that is down has the last role in its log, not counting a handover", (context) => {
+test("a down node's last role is read from its log file, ignoring a step-down during shutdown", (context) => {
   const folder = temporaryFolder(context);
   const won = { event: "electionWon", term: 2 };
   const handover = [

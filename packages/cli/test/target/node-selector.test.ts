@@ -16,35 +16,35 @@ function select(selectors: readonly string[], states: readonly LocalNodeState[] 
   return selectNodes({ selectors, nodes: NODES, states, pick: (count) => count - 1 });
 }
 
-test("selectors: a name means that node in any state", () => {
+test("selectors: a node name selects that node in any state", () => {
   assert.deepEqual(select(["n5", "n1"]), ["n5", "n1"]);
 });
 
-test("selectors: leader and follower mean the nodes that say so", () => {
+test("selectors: 'leader' and 'follower' select nodes by their reported role", () => {
   assert.deepEqual(select(["leader"]), ["n2"]);
   assert.deepEqual(select(["follower"]), ["n1"]);
 });
 
-test("selectors: a second follower is another node", () => {
+test("selectors: repeating 'follower' selects a different follower each time", () => {
   assert.deepEqual(select(["follower", "follower"]), ["n1", "n3"]);
   assert.deepEqual(select(["n1", "follower"]), ["n1", "n3"]);
   assert.throws(() => select(["follower", "follower", "follower"]), { code: "notFound" });
 });
 
-test("selectors: random is one node that the command can act on and that is not taken", () => {
+test("selectors: 'random' selects one eligible node that is not already selected", () => {
   assert.deepEqual(select(["random"]), ["n3"]);
   assert.deepEqual(select(["n3", "random"]), ["n3", "n2"]);
   assert.deepEqual(select(["random"], ["paused"]), ["n4"]);
   assert.throws(() => select(["n5", "random"], ["down"]), { code: "notFound" });
 });
 
-test("selectors: all means those that the command can act on, each once", () => {
+test("selectors: 'all' selects every eligible node once", () => {
   assert.deepEqual(select(["all"]), ["n1", "n2", "n3"]);
   assert.deepEqual(select(["n3", "all"], ["running", "paused"]), ["n3", "n1", "n2", "n4"]);
   assert.deepEqual(select(["all"], ["down"]), ["n5"]);
 });
 
-test("selectors: an unknown name is not found, and the nodes are named", () => {
+test("selectors: an unknown name fails with notFound and lists the existing nodes", () => {
   assert.throws(
     () => select(["n9"]),
     (error: { code: string; why: string[] }) =>
@@ -52,7 +52,7 @@ test("selectors: an unknown name is not found, and the nodes are named", () => {
   );
 });
 
-test("selectors: only leader and follower need to know the roles", () => {
+test("selectors: only 'leader' and 'follower' require looking up the nodes' roles", () => {
   assert.equal(needsRoles(["n1", "all", "random"]), false);
   assert.equal(needsRoles(["n1", "leader"]), true);
   assert.equal(needsRoles(["follower"]), true);

@@ -16,7 +16,7 @@ const targetAt = (port: number, rule: string): Target => ({
   cluster: null,
 });
 
-test("no node answers: a user who has not named a cluster is told how to start one", () => {
+test("when no node replies, quorate up is suggested only if the default endpoints were used", () => {
   const nobody = reportCluster([]);
   const begun = noNodeAnswers(targetAt(7001, DEFAULT_RULE), nobody);
   assert.deepEqual(begun.remedies, ["quorate up", "quorate ps -a"]);
@@ -24,7 +24,7 @@ test("no node answers: a user who has not named a cluster is told how to start o
   assert.deepEqual(named.remedies, ["check the addresses, and that the nodes are running"]);
 });
 
-test("a request without a cluster: says once what is wrong, and how to start one", async () => {
+test("a request with no running cluster reports the refused connection once, and suggests quorate up", async () => {
   const [port] = await freePorts(1);
   const target = targetAt(port, DEFAULT_RULE);
   const client = new QuorateClient(

@@ -7,7 +7,7 @@ import { QuorateClient } from "@quorate/client/lib";
 import { ClusterFaults } from "../../src/test-cluster/cluster-faults.ts";
 import { TestDaemon } from "../../src/test-cluster/test-daemon.ts";
 
-test("a fault dials a node that does not reply again, for as long as it is running", async () => {
+test("ClusterFaults keeps redialing an unresponsive node for as long as its process is running", async () => {
   await using server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;

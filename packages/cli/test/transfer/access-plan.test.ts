@@ -8,7 +8,7 @@ import { planAccess } from "../../src/transfer/etcd/access-plan.ts";
 const ONE_KEY: KeyPermission = { type: "read", key: Buffer.from("a"), rangeEnd: Buffer.alloc(0) };
 const OPEN_END: KeyPermission = { ...ONE_KEY, rangeEnd: Buffer.of(0) };
 
-test("import --users: nobody gains a permission through a name that means more here", () => {
+test("import --users: skips roles and users whose names would grant extra permissions in the target cluster", () => {
   const here: AccessInfo = {
     accessRevision: 1,
     isTlsRequired: false,

@@ -52,7 +52,7 @@ const CONSUL = `[
 \t{"key": "app/b", "flags": 0, "value": null}
 ]`;
 
-test("etcd: binary, empty and leased values, also through jq and the HTTP gateway", async () => {
+test("import: reads binary, empty and leased values from the JSON of etcdctl, jq and etcd's HTTP gateway", async () => {
   const expected = { format: "etcd", keys: { a: "\0\xff", b: "", "c*": "1" }, notes: [] };
   const parsed = JSON.parse(ETCD) as { readonly kvs: unknown };
   assert.deepEqual(await read(ETCD), expected);
@@ -61,7 +61,7 @@ test("etcd: binary, empty and leased values, also through jq and the HTTP gatewa
   assert.deepEqual(await read(ETCD.replaceAll(/:(\d+)/gu, ':"$1"')), expected);
 });
 
-test("etcd: output that lacks keys or values is not taken for all of them", async () => {
+test("import: incomplete etcd output, as from --limit or --keys-only, causes a warning or an error", async () => {
   const none = await read(etcd(""));
   assert.deepEqual([none.format, none.keys, none.notes.length], ["etcd", {}, 1]);
   const limited = await read(ETCD.replace('"count"', '"more":true,"count"'));
@@ -78,14 +78,14 @@ test("etcd: output that lacks keys or values is not taken for all of them", asyn
   ]);
 });
 
-test("etcd: its one line may be longer than a line of an export", async () => {
+test("import: single-line etcd output may exceed the line length limit for exports", async () => {
   const value = Buffer.alloc(1024 * 1024, "v").toString("base64");
   const kvs = ["YQ==", "Yg==", "Yw==", "ZA==", "ZQ=="].map((key) => ({ key, value }));
   const { keys } = await read(etcd(`,"kvs":${JSON.stringify(kvs)}`).trimEnd());
   assert.deepEqual(Object.keys(keys), ["a", "b", "c", "d", "e"]);
 });
 
-test("consul: folders, flags, null values and sessions", async () => {
+test("import: reads a Consul export with folders, flags, null values and sessions", async () => {
   const { format, keys, notes } = await read(CONSUL);
   assert.deepEqual([format, keys], ["consul", { "app/": "", "app/a": "\0\xff", "app/b": "" }]);
   assert.match(notes.join(), /flags are not imported: 1 key had.*folders/u);
@@ -94,7 +94,7 @@ test("consul: folders, flags, null values and sessions", async () => {
   await assertRefused([[CONSUL.replace('"flags"', '"namespace":"a","flags"'), /namespaces/u]]);
 });
 
-test("json: a string is its text, and anything else is JSON with its numbers as written", async () => {
+test("import: JSON strings are stored as text, and other values as JSON with their numbers unchanged", async () => {
   const file = String.raw`{"s": "a\"}\n", "n": 12345678901234567890, "f": 1.10, "none": null,
     "db": {"ports": [1, {"x": " "}], "tls": {}, "a": {"on": true}}, "__proto__": ""}`;
   const plain = {
@@ -119,7 +119,7 @@ test("json: a string is its text, and anything else is JSON with its numbers as 
   ]);
 });
 
-test("env: agrees with Node.js on exports, quotes, comments and values of several lines", async () => {
+test("import: .env parsing matches Node.js for export, quotes, comments and multi-line values", async () => {
   const file = [
     "# a comment",
     "export A=1",
@@ -137,7 +137,7 @@ test("env: agrees with Node.js on exports, quotes, comments and values of severa
   assert.deepEqual(await read(file), { format: "env", keys: { ...parseEnv(file) }, notes: [] });
 });
 
-test("env: what tools read differently is refused, or pointed out", async () => {
+test("import: .env syntax that tools interpret differently causes a warning or an error", async () => {
   const { keys, notes } = await read(String.raw`A=1
 A="{\"a\":\"\\\"}"
 B=$HOME/b`);
@@ -152,7 +152,7 @@ B=$HOME/b`);
   ]);
 });
 
-test("every format is read as Windows saves it", async () => {
+test("import: every format is accepted with a BOM, CRLF line ends or UTF-16", async () => {
   for (const file of [ETCD, CONSUL, '{\n"a": 1\n}', 'A="1\n2"\nB=3', '{"key":"a","value":"1"}']) {
     const saved = `\u{FEFF}\n${file}\n`.replaceAll("\n", "\r\n");
     assert.deepEqual(await read(saved), await read(file));
@@ -160,7 +160,7 @@ test("every format is read as Windows saves it", async () => {
   }
 });
 
-test("input with two readings is refused, and --format chooses one", async () => {
+test("import: input that matches several formats is refused unless --format is given", async () => {
   const list = '[{"key": "YQ==", "value": "MQ=="}]';
   const record = '{\n"key": "a", "value": "1"}';
   await assertRefused([
@@ -179,7 +179,7 @@ test("input with two readings is refused, and --format chooses one", async () =>
   assert.deepEqual((await read(line, { format: "json" })).keys, { key: "a", value: "1" });
 });
 
-test("endless input is refused at the limit", async () => {
+test("import: endless input is refused at the 128 MiB limit", async () => {
   const piece = Buffer.alloc(1024 * 1024, "x");
   const endless = Readable.from(
     (function* pieces() {
@@ -189,7 +189,7 @@ test("endless input is refused at the limit", async () => {
   await assert.rejects(openSource(endless, { flatten: false }), /more than 128 MiB/u);
 });
 
-test("import: a backup, a snapshot of etcd and a compressed file are named as such", async () => {
+test("import: recognizes and rejects a Quorate backup, an etcd snapshot and a compressed file", async () => {
   const record = '{"key":"a","value":"1"}\n';
   const snapshot = Buffer.concat([Buffer.alloc(16), Buffer.from("edda0ced02000000", "hex")]);
   await assertRefused([

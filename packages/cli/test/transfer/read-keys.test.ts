@@ -31,7 +31,7 @@ async function faultOf(file: string | Uint8Array): Promise<string> {
   return keys;
 }
 
-test("import reads a file as people save it", async () => {
+test("import accepts JSON lines with blank lines, a BOM, CRLF line ends or UTF-16", async () => {
   const lines = ['{"key":"a","value":"1"}', "", '{"key":"b","value":{"base64":"AP8="}}'];
   const expected = ["a=1@1", "b=\0\xff@3"];
   assert.deepEqual(await keysOf(lines.join("\n")), expected);
@@ -41,7 +41,7 @@ test("import reads a file as people save it", async () => {
   assert.deepEqual(await keysOf(`${whole}\u{FEFF}${whole}`), ["a=1@2", "a=1@5"]);
 });
 
-test("what export writes comes back byte for byte", async () => {
+test("values round-trip through export and import byte for byte", async () => {
   const texts = ["\u{FEFF}x", "\r\n", "\u2028\u0085", '"\\', "\0", "\xff\xfe", "", "t\xfcr"];
   for (const text of texts) {
     for (const encoding of ["latin1", "utf8"] as const) {
@@ -57,7 +57,7 @@ test("what export writes comes back byte for byte", async () => {
   }
 });
 
-test("a cut-off export is seen wherever it ends", async () => {
+test("import detects an export that is truncated at any position", async () => {
   const whole = HEAD + keyLine(record("a", "1")) + keyLine(record("b", "2")) + endLine(2);
   assert.equal(await faultOf(whole.trimEnd()), "no fault");
   for (let end = HEAD.length; end < whole.length - 2; end++) {
@@ -73,7 +73,7 @@ test("a cut-off export is seen wherever it ends", async () => {
   assert.match(await faultOf(HEAD + whole), /^line 2 starts a new export, but the previous one/u);
 });
 
-test("a wrong line is named, with what is wrong", async () => {
+test("import reports an invalid line with its number and the reason", async () => {
   const good = '{"key":"a","value":"1"}\n';
   const faults: Readonly<Record<string, RegExp>> = {
     "a=1": /is not valid JSON such as/u,
@@ -100,7 +100,7 @@ test("a wrong line is named, with what is wrong", async () => {
   assert.match(await faultOf(Buffer.from(good, "utf16le")), /^line 1 is UTF-16 text without/u);
 });
 
-test("a file without line ends does not fill the memory", async () => {
+test("import rejects an overlong line without buffering the whole input", async () => {
   const piece = Buffer.alloc(1024 * 1024, "x");
   let read = 0;
   const endless = Readable.from(

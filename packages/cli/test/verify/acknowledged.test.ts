@@ -9,7 +9,7 @@ function found(text: string, modRevision: number): KeyValue {
   return { value: Buffer.from(text), createRevision: 1, modRevision, version: 1 };
 }
 
-test("acknowledged: the newest write counts, in whatever order the answers came", () => {
+test("lost-write check: expects the write with the highest revision, regardless of the order of replies", () => {
   const acknowledged = new Acknowledged();
   acknowledged.acknowledged("k", "b", 5);
   acknowledged.acknowledged("k", "a", 3);
@@ -19,13 +19,13 @@ test("acknowledged: the newest write counts, in whatever order the answers came"
   assert.match(acknowledged.lossAt("k", null)?.explanation ?? "", /the key is gone/u);
 });
 
-test("acknowledged: a write with another value under the same revision is a loss", () => {
+test("lost-write check: a different value at the acknowledged revision counts as a loss", () => {
   const acknowledged = new Acknowledged();
   acknowledged.acknowledged("k", "a", 3);
   assert.notEqual(acknowledged.lossAt("k", found("z", 3)), null);
 });
 
-test("acknowledged: what nobody acknowledged may be there only where its outcome is unknown", () => {
+test("lost-write check: an unacknowledged value is allowed only if its write had an unknown outcome", () => {
   const acknowledged = new Acknowledged();
   acknowledged.acknowledged("k", "a", 3);
   assert.notEqual(acknowledged.lossAt("k", found("b", 4)), null);
@@ -36,7 +36,7 @@ test("acknowledged: what nobody acknowledged may be there only where its outcome
   assert.equal(acknowledged.lossAt("k", null), null);
 });
 
-test("acknowledged: a deleted key stays deleted", () => {
+test("lost-write check: a key that reappears after an acknowledged delete counts as a loss", () => {
   const acknowledged = new Acknowledged();
   acknowledged.acknowledged("k", "a", 3);
   acknowledged.acknowledged("k", null, 4);

@@ -28,7 +28,7 @@ function hardHistory(): string {
 }
 
 test(
-  "check of a file: a signal ends a check that would go on for an hour",
+  "checkFile: an abort signal stops a long linearizability check",
   { timeout: GENEROUS_MS },
   async (context) => {
     const path = join(temporaryFolder(context), "hard.ndjson");

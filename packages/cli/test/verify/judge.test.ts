@@ -48,9 +48,9 @@ function codes(changes: Partial<Evidence>): string[] {
   return judge({ ...PASSED, ...changes }).map(({ code }) => code);
 }
 
-test("verdict: a run with nothing against it is passed", () => assert.deepEqual(codes({}), []));
+test("verify: a run without any problem passes", () => assert.deepEqual(codes({}), []));
 
-test("verdict: whatever the checker did not find linearizable fails, undecided histories too", () => {
+test("verify: a run fails if its history is not linearizable or is undecided", () => {
   const unknown: Verdict = {
     kind: "unknown",
     why: "time",
@@ -81,7 +81,7 @@ test("verdict: whatever the checker did not find linearizable fails, undecided h
   assert.deepEqual(codes({ verdict: violation }), ["notLinearizable"]);
 });
 
-test("verdict: lost writes, unread keys and nodes that differ fail", () => {
+test("verify: a run fails on lost writes, unreadable keys or diverged nodes", () => {
   const losses = Array.from({ length: 7 }, (_unused, at) => ({ key: `k${at}`, explanation: "e" }));
   const problems = judge({ ...PASSED, readBack: { losses, unread: ["k9"] } });
   assert.deepEqual(
@@ -93,7 +93,7 @@ test("verdict: lost writes, unread keys and nodes that differ fail", () => {
   assert.deepEqual(codes({ comparison: { kind: "unsettled", explanation: "e" } }), ["notLevel"]);
 });
 
-test("verdict: a fault that was asked for and never took effect fails, and says why", () => {
+test("verify: a run fails with a reason if a requested fault never took effect", () => {
   const missed = {
     ...KILLED,
     kind: "pause",
@@ -110,7 +110,7 @@ test("verdict: a fault that was asked for and never took effect fails, and says 
   );
 });
 
-test("verdict: a cluster that is not level after the healing, and too few operations, fail", () => {
+test("verify: a run fails if nodes do not catch up after a fault, or if too few operations succeed", () => {
   assert.deepEqual(codes({ faults: [{ ...KILLED, levelAfterMs: null }] }), ["notLevel"]);
   assert.deepEqual(codes({ workloadMs: 10_001 }), ["tooFew"]);
   assert.deepEqual(codes({ workloadMs: 10_000 }), []);

@@ -10,7 +10,7 @@ import { Dice } from "../../src/verify/dice.ts";
 import type { FaultKind } from "../../src/verify/faults/fault-kind.ts";
 import { Nemesis } from "../../src/verify/nemesis.ts";
 
-test("nemesis: a write that was served before the fault had shown counts as the next one", async (context) => {
+test("nemesis: a write served while a fault is still being confirmed counts for the recovery time", async (context) => {
   const availability = new Availability(realTimeMs());
   const controller = new AbortController();
   const monitor = new ClusterMonitor({ endpoints: [], rule: "a test", cluster: null }, 1);

@@ -30,7 +30,7 @@ function reach(id: string, size: number, cuts: readonly LinkCut[]): string[] {
   );
 }
 
-test("partitions: each cuts a line of the leader, and none to a node itself", () => {
+test("partitions: every shape cuts at least one of the leader's links, and never a node from itself", () => {
   for (const shape of PARTITION_SHAPES) {
     for (const size of [4, 5, 7]) {
       for (const { leader, cuts } of partitions(shape, size)) {
@@ -44,7 +44,7 @@ test("partitions: each cuts a line of the leader, and none to a node itself", ()
   }
 });
 
-test("partitions: of halves one side has a majority of an odd number of nodes, and both have nodes", () => {
+test("partitions: 'halves' creates two sides of similar size, one with a majority if the node count is odd", () => {
   for (const size of [2, 3, 4, 5, 6, 7]) {
     for (const { cuts } of partitions("halves", size)) {
       const [larger, smaller, ...more] = sidesOf(idsOf(size), cuts);
@@ -55,7 +55,7 @@ test("partitions: of halves one side has a majority of an odd number of nodes, a
   }
 });
 
-test("partitions: the node of a bridge reaches all, and the two sides reach each other through it alone", () => {
+test("partitions: 'bridge' leaves exactly one follower connected to both sides", () => {
   for (const size of [3, 5, 7]) {
     for (const { leader, cuts } of partitions("bridge", size)) {
       const all = idsOf(size);
@@ -68,7 +68,7 @@ test("partitions: the node of a bridge reaches all, and the two sides reach each
   }
 });
 
-test("partitions: in a ring of five every node has a majority, and no two the same", () => {
+test("partitions: in a ring of five, every node reaches a different majority", () => {
   for (const { cuts } of partitions("ring", 5)) {
     const majorities = idsOf(5).map((id) => reach(id, 5, cuts).join(" "));
     assert.ok(majorities.every((text) => text.split(" ").length === 3));
@@ -77,7 +77,7 @@ test("partitions: in a ring of five every node has a majority, and no two the sa
   assert.ok(partitions("ring", 3).every(({ cuts }) => cuts.length === 0));
 });
 
-test("partitions: one way, the leader is not heard or does not hear, and never both", () => {
+test("partitions: 'oneWay' cuts either the leader's outgoing or its incoming links, never both", () => {
   let unheard = 0;
   for (const { leader, cuts } of partitions("oneWay", 5)) {
     const sends = cuts.every(({ from }) => from === leader);

@@ -13,7 +13,7 @@ import { HistoryFile } from "../../src/verify/history-file.ts";
 import { OperationClock } from "../../src/verify/operation-runner.ts";
 import { CHAIN_LENGTH_MAX, KeySpace } from "../../src/verify/workload.ts";
 
-test("dice: equal seeds give equal throws, another purpose gives others", () => {
+test("workload random numbers are equal for equal seeds, and differ between seeds and forks", () => {
   const throws = (dice: Dice): number[] => Array.from({ length: 8 }, () => dice.below(1_000));
   assert.deepEqual(throws(new Dice("7").fork("a")), throws(new Dice("7").fork("a")));
   assert.notDeepEqual(throws(new Dice("7").fork("a")), throws(new Dice("7").fork("b")));
@@ -23,7 +23,7 @@ test("dice: equal seeds give equal throws, another purpose gives others", () => 
   assert.ok(mean > 0.48 && mean < 0.52, String(mean));
 });
 
-test("rotation: gives everything before anything twice, and what was put back in the same round", () => {
+test("Rotation: returns every item before repeating any, and retries a put-back item in the same round", () => {
   const dice = new Dice("1");
   const rotation = new Rotation(["a", "b", "c"]);
   const first = rotation.next(dice);
@@ -45,7 +45,7 @@ test("rotation: an item that is never usable does not block the others", () => {
   assert.deepEqual(used.toSorted(), ["a", "a", "a", "b", "b", "b"]);
 });
 
-test("keys: contended ones are replaced by others, so that each stays checkable", () => {
+test("workload: hot keys are replaced over time, so that each key's history stays small enough to check", () => {
   const keys = new KeySpace("p/");
   const dice = new Dice("1");
   for (let use = 0; use < 10_000; use += 1) keys.register(dice);
@@ -59,7 +59,7 @@ test("keys: contended ones are replaced by others, so that each stays checkable"
   assert.ok(!later.includes(chain), `${chain} goes on beyond ${CHAIN_LENGTH_MAX}`);
 });
 
-test("times: rounded outwards, but a client's operations never overlap by rounding", () => {
+test("operation intervals are rounded outwards, without making a client's operations overlap", () => {
   const clock = new OperationClock();
   assert.deepEqual(clock.record({ callMs: 1.0005, returnMs: 1.0102 }), {
     call: 1000,
@@ -72,7 +72,7 @@ test("times: rounded outwards, but a client's operations never overlap by roundi
   assert.deepEqual(clock.record({ callMs: 1.5009, returnMs: 2 }), { call: 1500, return: 2000 });
 });
 
-test("availability: the longest gap counts from the start and to the end; a wait ends with a write called after it", async () => {
+test("availability: measures the longest gap between writes, and the time until a new write succeeds", async () => {
   const availability = new Availability(0);
   assert.equal(availability.longestGapMs(500), 500);
   availability.acknowledged(10, 100);
@@ -84,7 +84,7 @@ test("availability: the longest gap counts from the start and to the end; a wait
   assert.equal(availability.longestGapMs(900), 500);
 });
 
-test("history file: what is appended is read back as it was, whatever its size", async (context) => {
+test("history file: 500 appended operations with large values are all read back", async (context) => {
   const folder = temporaryFolder(context);
   const path = join(folder, "history.ndjson");
   const file = new HistoryFile(path, "a note");
@@ -107,7 +107,7 @@ test("history file: what is appended is read back as it was, whatever its size",
   assert.equal(operations.length, 500);
 });
 
-test("history file: a place that cannot be written to is told to whoever records", async (context) => {
+test("history file: an unwritable path is reported to the caller as an error", async (context) => {
   const folder = temporaryFolder(context);
   const file = new HistoryFile(join(folder, "no", "such", "folder"), "");
   await assert.rejects(file.close(), { code: "ENOENT" });

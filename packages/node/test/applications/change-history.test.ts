@@ -26,7 +26,7 @@ async function clientIn(scene: Scene, hosts: readonly string[]) {
   return scene.program("app", { endpoints }).client;
 }
 
-test("history: lists a key's changes, and their times lead back to their revisions", async (scene) => {
+test("history: lists a key's changes, and revisionAt maps their times back to their revisions", async (scene) => {
   const client = await clientIn(scene, ["n1", "n2", "n3"]);
   const writes = [() => client.put("a", "1"), () => client.put("b", "2"), () => client.delete("a")];
   for (const write of writes) {
@@ -58,7 +58,7 @@ test("history: lists a key's changes, and their times lead back to their revisio
   await scene.until(body());
 });
 
-test("history: a namespace lists its own keys, in parts, and none that are written meanwhile", async (scene) => {
+test("history: a namespace pages through only its own changes, excluding writes made during the listing", async (scene) => {
   const client = await clientIn(scene, ["n1"]);
   const space = client.namespace("app/");
   const keys = Array.from({ length: 1100 }, (_, at) => String(1000 + at));

@@ -81,7 +81,7 @@ async function setUp(scene: Scene) {
 
 for (const [state, takeAway] of Object.entries(OUTAGES)) {
   for (const way of ["close", "await using"]) {
-    test(`closing: ${way} takes about a second while the cluster is ${state}`, async (scene) => {
+    test(`client shutdown: ${way} finishes in about a second while the cluster is ${state}`, async (scene) => {
       const { cluster, client, stack, pending, dispose } = await setUp(scene);
       takeAway(cluster);
       const unlimited = { timeoutMs: Infinity };
@@ -101,7 +101,7 @@ for (const [state, takeAway] of Object.entries(OUTAGES)) {
   }
 }
 
-test("closing: await using releases everything at once while the cluster is up", async (scene) => {
+test("client shutdown: await using releases held locks and leases at once while the cluster is up", async (scene) => {
   const { other, othersLock, stack, dispose } = await setUp(scene);
   await scene.until(othersLock.release());
   await scene.until(dispose(), 300);
@@ -115,7 +115,7 @@ test("closing: await using releases everything at once while the cluster is up",
   assert.deepEqual([...stack.handles], []);
 });
 
-test("closing: a release that outlasts the wait of await using still arrives", async (scene) => {
+test("a lock disposed during an outage is still released once the cluster returns", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("holder", { endpoints: cluster.endpoints });
   const lock = await scene.until(client.lock("l", { ttlMs: 60_000 }));

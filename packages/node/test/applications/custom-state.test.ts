@@ -4,7 +4,7 @@ import { standingOf } from "../../../client/src/backup/majority-state.ts";
 
 const STATELESS = { save: () => new Uint8Array(1), load: () => undefined };
 
-test("commands: a burst of replies that exceeds the memory budget loses none", async (scene) => {
+test("apply: no reply is lost when a burst of replies exceeds the node's memory budget", async (scene) => {
   const reply = new Uint8Array(250_000);
   const { endpoints } = await scene.cluster({
     hosts: ["n1"],
@@ -22,7 +22,7 @@ test("commands: a burst of replies that exceeds the memory budget loses none", a
   }
 });
 
-test("backup: a diverged member is never the source, and without a majority the caller is told", async (scene) => {
+test("backup: is never taken from an outvoted diverged member, and is marked disputed if no majority agrees", async (scene) => {
   let created = 0;
   const cluster = await scene.cluster({
     applicationOf: () => {

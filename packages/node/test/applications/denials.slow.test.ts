@@ -36,7 +36,7 @@ async function setUp(scene: Scene) {
   };
 }
 
-test("denial: mirrors and registrations say why they are stale, and recover", async (scene) => {
+test("revoked access: discovery and registration report permissionDenied, and recover once access returns", async (scene) => {
   const { admin, shop, revoke, restore } = await setUp(scene);
   const causes: unknown[] = [];
   const onStateChange = (_: unknown, error: Error | null) => causes.push(codeOf(error));
@@ -59,7 +59,7 @@ test("denial: mirrors and registrations say why they are stale, and recover", as
   assert.deepEqual(causes, ["permissionDenied", undefined]);
 });
 
-test("denial: a watch, an observer and a lease outlast a short one", async (scene) => {
+test("revoked access: a watch, an election observer and a lease survive a short revocation", async (scene) => {
   const { admin, shop, revoke, restore } = await setUp(scene);
   const causes: unknown[] = [];
   const onDisconnect = (error: Error) => causes.push(codeOf(error));
@@ -85,7 +85,7 @@ test("denial: a watch, an observer and a lease outlast a short one", async (scen
   assert.equal(await leaseOf(), lease);
 });
 
-test("denial: a lasting one ends a lock at once, and a watch and an observer in time", async (scene) => {
+test("revoked access: a lock is lost at once, and watches and election observers fail after their timeouts", async (scene) => {
   const { shop, revoke } = await setUp(scene);
   const denied = { code: "permissionDenied" };
   const lock = await scene.until(shop.lock("lock"));
@@ -103,7 +103,7 @@ test("denial: a lasting one ends a lock at once, and a watch and an observer in 
   await scene.until(Promise.all(others), 62_000);
 });
 
-test("denial: a lease that runs out meanwhile ends with the denial's code", async (scene) => {
+test("revoked access: a lease that expires after its user is deleted is lost with unauthenticated", async (scene) => {
   const { admin, shop } = await setUp(scene);
   const lease = await scene.until(shop.grantLease(3000));
   await scene.until(admin.auth.change([{ kind: "deleteUser", user: ROLE.user }]));

@@ -10,7 +10,7 @@ async function setUp(scene: Scene) {
   return { cluster, program, client: program.client, other, keys };
 }
 
-test("ttlMs: every kind of put expires on time, although its client has closed", async (scene) => {
+test("ttlMs: keys from every kind of put expire on time, even after their client has closed", async (scene) => {
   const { client, other, keys } = await setUp(scene);
   const ttl = { ttlMs: 3000 };
   const { revision } = await scene.until(client.put("c", ""));
@@ -35,7 +35,7 @@ test("ttlMs: every kind of put expires on time, although its client has closed",
   assert.equal(await scene.until(other.expiresInMs("a")), null);
 });
 
-test("ttlMs: a later value is not removed with an earlier one, and a failed condition changes no TTL", async (scene) => {
+test("ttlMs: overwriting a key replaces its TTL, and a failed conditional put leaves the TTL unchanged", async (scene) => {
   const { client, keys } = await setUp(scene);
   const play = async (): Promise<void> => {
     for (const key of ["kept", "longer", "plain", "refused", "touched"]) {
@@ -52,7 +52,7 @@ test("ttlMs: a later value is not removed with an earlier one, and a failed cond
   assert.deepEqual(await keys(), ["longer", "plain", "touched"]);
 });
 
-test("ttlMs: many puts and deletes with varying TTLs share few leases, and none ends early", async (scene) => {
+test("ttlMs: many puts with similar TTLs share a few leases, and no key expires early", async (scene) => {
   const { client } = await setUp(scene);
   const churn = async (at: number): Promise<void> => {
     const ttlMs = 3_600_000 + scene.random.below(200_000);
@@ -69,7 +69,7 @@ test("ttlMs: many puts and deletes with varying TTLs share few leases, and none 
   assert.ok((await scene.until(client.leases())).length <= 10);
 });
 
-test("ttlMs: a program that dies at any moment of a put leaves no permanent key", async (scene) => {
+test("ttlMs: a client that dies at any point during a put leaves no permanent key", async (scene) => {
   const { cluster, keys } = await setUp(scene);
   for (let step = 0; step < 20; step++) {
     const program = scene.program(`dying${step}`, { endpoints: cluster.endpoints });
@@ -83,7 +83,7 @@ test("ttlMs: a program that dies at any moment of a put leaves no permanent key"
   assert.deepEqual(await keys(), []);
 });
 
-test("ttlMs: a put gets a new lease if the shared one was revoked, or the machine was suspended", async (scene) => {
+test("ttlMs: a put gets a new lease if the shared lease was revoked or the machine was suspended", async (scene) => {
   const { program, client, other } = await setUp(scene);
   const ttl = { ttlMs: 36_000_000 };
   for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
@@ -99,7 +99,7 @@ test("ttlMs: a put gets a new lease if the shared one was revoked, or the machin
   assert.notEqual(c?.lease, d?.lease);
 });
 
-test("ttlMs: a put whose grant fails is not applied, and does not fail the puts that wait for it", async (scene) => {
+test("ttlMs: a put that times out on its lease grant is not applied, and other waiting puts still succeed", async (scene) => {
   const { cluster, client, keys } = await setUp(scene);
   await scene.until(client.put("a", "", { ttlMs: 36_000_000 }));
   cluster.servers[0]?.stallDisk(500);
@@ -113,7 +113,7 @@ test("ttlMs: a put whose grant fails is not applied, and does not fail the puts 
   assert.deepEqual(await keys(), ["a", "d"]);
 });
 
-test("ttlMs: what cannot be honored is refused before anything is sent", async (scene) => {
+test("ttlMs: an invalid TTL, or a TTL combined with a lease, is rejected before anything is sent", async (scene) => {
   const { client, other } = await setUp(scene);
   for (const ttlMs of [60, 1999, 0, -1, NaN, Infinity, "5000" as never]) {
     await assert.rejects(client.put("k", "", { ttlMs }), {

@@ -227,7 +227,7 @@ class Run {
 }
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`revert: gives the keys and values of its revision, amid faults (seed ${seed})`, async (scene) => {
+  test(`revert: restores the target revision's keys and values under random writes and faults (seed ${seed})`, async (scene) => {
     const cluster = await scene.cluster();
     const run = new Run(scene, cluster);
     const targets = { cluster, deployments: [], programs: [run.operator, run.writer] };

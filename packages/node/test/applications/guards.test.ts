@@ -21,7 +21,7 @@ const HOLDERS: Record<string, (client: QuorateClient, name: string) => Promise<H
 };
 
 for (const [kind, hold] of Object.entries(HOLDERS)) {
-  test(`${kind}: a signal that was taken earlier shows the expiry before any timer runs`, async (scene) => {
+  test(`${kind}: after a process pause, the abort signal shows the lease's expiry before any timer fires`, async (scene) => {
     const { endpoints } = await scene.cluster({ hosts: ["n1"] });
     const app = scene.program("app", { endpoints });
     const take = async (name: string) => (await scene.until(hold(app.client, name))).signal;

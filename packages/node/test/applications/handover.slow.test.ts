@@ -16,7 +16,7 @@ async function newestKey(scene: Scene, client: QuorateClient): Promise<Uint8Arra
   return kvs[0].key;
 }
 
-test("lock: a waiter gets it from the leader's event, without a request", async (scene) => {
+test("lock: a waiter acquires the lock from the leader's watch event, without another request", async (scene) => {
   const cluster = await scene.cluster();
   const [holder, waiter] = [connect(scene, cluster, "holder"), connect(scene, cluster, "waiter")];
   for (let round = 0; round < 3; round++) {
@@ -56,7 +56,7 @@ for (const order of ["before", "after"] as const) {
   });
 }
 
-test("lock: a waiter near the front watches its own key only once it has its turn", async (scene) => {
+test("lock: a waiter near the front watches its own key only after acquiring the lock", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = connect(scene, cluster, "holder");
   const lock = await scene.until(holder.lock("m"));
@@ -71,7 +71,7 @@ test("lock: a waiter near the front watches its own key only once it has its tur
   assert.ok(await scene.runUntil(() => taken.signal.aborted, 100));
 });
 
-test("lock: waiters far back are refused as soon as their keys are deleted", async (scene) => {
+test("lock: waiters far back in the queue fail as soon as their keys are deleted", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const [front, back] = [connect(scene, cluster, "front"), connect(scene, cluster, "back")];
   await scene.until(front.lock("m"));
@@ -90,7 +90,7 @@ test("lock: waiters far back are refused as soon as their keys are deleted", asy
   }
 });
 
-test("lock: a holder that did not wait learns that its key was deleted", async (scene) => {
+test("lock: a holder that used tryLock is notified when its key is deleted", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const client = connect(scene, cluster, "holder");
   const lock = await scene.until(client.tryLock("m", { ttlMs: 600_000 }));
@@ -99,7 +99,7 @@ test("lock: a holder that did not wait learns that its key was deleted", async (
   assert.ok(await scene.runUntil(() => lock.signal.aborted, 100));
 });
 
-test("lock: a long queue keeps its order, and its far end does not react to releases", async (scene) => {
+test("lock: a long queue is served in order, and releases cause no traffic from distant waiters", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const first = await scene.until(connect(scene, cluster, "first").lock("m"));
   const waits: Promise<Lock>[] = [];
@@ -122,7 +122,7 @@ test("lock: a long queue keeps its order, and its far end does not react to rele
   }
 });
 
-test("lock: waiters that give up leave no gap in a long queue", async (scene) => {
+test("lock: when earlier waiters cancel, the next waiter acquires the lock only after its release", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const crowd = connect(scene, cluster, "crowd");
   const lock = await scene.until(crowd.lock("m"));
@@ -140,7 +140,7 @@ test("lock: waiters that give up leave no gap in a long queue", async (scene) =>
   await scene.until(waiting, 100);
 });
 
-test("lock: the application's data under its name is not sent to waiters", async (scene) => {
+test("lock: application data stored under the lock's prefix is not sent to waiters", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = connect(scene, cluster, "holder");
   const lock = await scene.until(holder.lock("m"));
@@ -154,7 +154,7 @@ test("lock: the application's data under its name is not sent to waiters", async
   await scene.until(waiting, 100);
 });
 
-test("lock: a waiter leaves a frozen leader soon after the failover", async (scene) => {
+test("lock: a waiter connected to a partitioned leader acquires the lock soon after the failover", async (scene) => {
   const cluster = await scene.cluster();
   const lock = await scene.until(connect(scene, cluster, "holder").lock("m"));
   const waiter = connect(scene, cluster, "waiter");
@@ -177,7 +177,7 @@ const LOADS = {
 } as const;
 
 for (const [title, { slow, isWriting, tasks }] of Object.entries(LOADS)) {
-  test(`lock: its holder keeps it while it ${title}`, async (scene) => {
+  test(`lock: is not lost while its holder ${title}`, async (scene) => {
     const cluster = await scene.cluster({ hosts: slow === "holder" ? ["n1"] : ["n1", "n2"] });
     const { client } = scene.program("holder", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
     const value = Buffer.alloc(1024 * 1024);

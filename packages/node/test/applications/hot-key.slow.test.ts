@@ -39,7 +39,7 @@ for (const [name, clients, each, syncMs, increment] of [
   ["transact", 1, 120, 60, transactAdd],
   ["transact", 10, 20, 30, transactAdd],
 ] as const) {
-  test(`hot key: ${clients} client(s) ${name} it ${each} times each, with syncs of ${syncMs} ms`, async (scene) => {
+  test(`hot key: no increment is lost when ${clients} client(s) each call ${name} ${each} times, with ${syncMs} ms fsyncs`, async (scene) => {
     const { clientOf, stored } = await setUp(scene, syncMs);
     const calls = times(clients, (at) => clientOf(`c${at}`)).flatMap((client) =>
       times(each, () => increment(client)),
@@ -53,7 +53,7 @@ for (const [name, clients, each, syncMs, increment] of [
   });
 }
 
-test("hot key: updates through any namespace run once, in order, and a watch sees each", async (scene) => {
+test("hot key: updates of one key through different namespaces each run once and are applied in order", async (scene) => {
   const { client, other } = await setUp(scene, 20);
   const watch = other.watch("a/b/n", { startRevision: 1 });
   const names = [
@@ -78,14 +78,14 @@ test("hot key: updates through any namespace run once, in order, and a watch see
   assert.deepEqual(seen, expected);
 });
 
-test("hot key: values that are too large for a condition take turns", async (scene) => {
+test("hot key: concurrent updates succeed even if the value is too large to use in a compare", async (scene) => {
   const { client, stored } = await setUp(scene);
   const grow = () => client.json<string>().update("n", (text = "x".repeat(900_000)) => `${text}x`);
   await scene.until(Promise.all(times(3, grow)));
   assert.equal((await stored())?.version, 3);
 });
 
-test("hot key: an error counts only if the key had the value that caused it", async (scene) => {
+test("hot key: an update callback's error is reported only if the callback saw a value that was really stored", async (scene) => {
   const { client, other } = await setUp(scene);
   await scene.until(other.put("n", "1"));
   const take = (options = {}) =>
@@ -99,7 +99,7 @@ test("hot key: an error counts only if the key had the value that caused it", as
   );
 });
 
-test("hot key: a function that hangs or updates the same key does not block the others", async (scene) => {
+test("hot key: an update callback that hangs or updates the same key does not block other updates", async (scene) => {
   const { client, stored } = await setUp(scene);
   const counters = client.json<number>();
   const nesting = (isAlways: boolean) => {
@@ -122,7 +122,7 @@ test("hot key: a function that hangs or updates the same key does not block the 
   await scene.until(Promise.all([hung, starved]), 30_000);
 });
 
-test("hot key: slow functions all get their turn, even beside the client's own steady updates", async (scene) => {
+test("hot key: slow update callbacks are not starved by the same client's frequent updates", async (scene) => {
   const { client, sleep } = await setUp(scene);
   let isBusy = true;
   const steady = async (): Promise<void> => {
@@ -137,7 +137,7 @@ test("hot key: slow functions all get their turn, even beside the client's own s
   await scene.until(stopped);
 });
 
-test("hot key: a queued update ends with its own timeout or signal, and is not applied", async (scene) => {
+test("hot key: a queued update fails as notApplied on its own timeout or abort signal", async (scene) => {
   const { client, stored } = await setUp(scene, 200);
   const controller = new AbortController();
   const ahead = times(500, () => add(client));
@@ -158,7 +158,7 @@ test("hot key: a queued update ends with its own timeout or signal, and is not a
   assert.equal((await stored())?.value, 501);
 });
 
-test("hot key: a slow read leaves the queue enough time for a slow commit", async (scene) => {
+test("hot key: queued updates do not time out when a slow read is followed by a slow commit", async (scene) => {
   const { client, cluster, stored } = await setUp(scene);
   scene.streams.block("n1", "app");
   scene.after(3000, () => scene.streams.unblock("n1", "app"));
@@ -167,14 +167,14 @@ test("hot key: a slow read leaves the queue enough time for a slow commit", asyn
   assert.equal((await stored())?.value, 100);
 });
 
-test("hot key: without a cluster, the whole queue fails after one timeout", async (scene) => {
+test("hot key: while the cluster is down, all queued updates fail within a single timeout", async (scene) => {
   const { client, cluster } = await setUp(scene);
   cluster.servers[0]?.crash(true);
   const calls = times(200, () => assert.rejects(add(client), { outcome: "notApplied" }));
   await scene.until(Promise.all(calls), 5500);
 });
 
-test("hot key: a slow transaction beside a steady writer names the key that changed", async (scene) => {
+test("hot key: a slow transaction that keeps conflicting fails with the name of the contended key", async (scene) => {
   const { client, other, sleep } = await setUp(scene);
   const write = (): void => void other.put("hot", "").then(() => scene.after(50, write));
   write();
@@ -189,7 +189,7 @@ test("hot key: a slow transaction beside a steady writer names the key that chan
   });
 });
 
-test("hot key: a queue that loses every race gives up", async (scene) => {
+test("hot key: queued updates that conflict on every attempt eventually fail with conflict", async (scene) => {
   const { client, other } = await setUp(scene);
   const lose = () => client.json().update("n", () => other.put("n", "0").then(() => 1));
   const calls = times(2, () => assert.rejects(lose(), { code: "conflict", message: /"n"/u }));
@@ -197,7 +197,7 @@ test("hot key: a queue that loses every race gives up", async (scene) => {
 });
 
 for (const functionMs of [0, 50, 300, 2000]) {
-  test(`hot key: a transaction of ${functionMs} ms that keeps losing lets updates go ahead`, async (scene) => {
+  test(`hot key: a ${functionMs} ms transaction that keeps conflicting does not block other updates`, async (scene) => {
     const { client, other, sleep } = await setUp(scene, 5);
     const controller = new AbortController();
     const lose = async (tx: Tx): Promise<void> => {
@@ -217,7 +217,7 @@ for (const functionMs of [0, 50, 300, 2000]) {
   });
 }
 
-test("hot key: the updates that go ahead do not keep a starving transaction alive", async (scene) => {
+test("hot key: an update that always conflicts still times out while the client's other updates succeed", async (scene) => {
   const { client, other, sleep } = await setUp(scene);
   let isBusy = true;
   const steady = async (): Promise<void> => {
@@ -245,7 +245,7 @@ test("hot key: an invalid value is reported with the revision that stored it", a
 });
 
 for (let seed = 1; seed <= 8; seed++) {
-  test(`hot key: generated updates under faults are applied as reported (${seed})`, async (scene) => {
+  test(`hot key: the reported outcomes of random updates match the stored value despite faults (${seed})`, async (scene) => {
     const { random } = scene;
     const { cluster, clientOf, stored, sleep } = await setUp(scene, random.pick([0, 20]), [
       "n1",

@@ -66,13 +66,13 @@ sceneTest("callbacks run in the async context that registered them", async (scen
   assert.deepEqual(seen, ["first", "first"]);
 });
 
-test("the client's timers do not inherit the context of a request", async () => {
+test("the client's timers do not inherit a request's async context", async () => {
   const { promise, resolve } = Promise.withResolvers();
   requests.run("first", () => systemPlatform.stack.after(0, () => resolve(requests.getStore())));
   assert.equal(await promise, undefined);
 });
 
-test("an error names a missing file, but quotes no key or password", () => {
+test("a client configuration error names a missing file, but never includes a private key or password", () => {
   const logged = (options: unknown): string => {
     try {
       return assert.fail(inspect(new QuorateClient(options as never).endpoints));

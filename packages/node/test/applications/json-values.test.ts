@@ -10,7 +10,7 @@ async function spaceOf(scene: Scene) {
   return scene.program("app", { endpoints }).client.namespace("config/");
 }
 
-test("json: gets, lists and watches typed values, and tells null from absent", async (scene) => {
+test("json: gets, lists and watches typed values, and distinguishes null from a missing key", async (scene) => {
   const space = await spaceOf(scene);
   const configs = space.json(Config);
   const play = async (): Promise<void> => {
@@ -41,7 +41,7 @@ test("json: gets, lists and watches typed values, and tells null from absent", a
   await scene.until(play());
 });
 
-test("json: an invalid stored value is an error that names its key, or goes to onInvalid", async (scene) => {
+test("json: an invalid stored value causes an error that names the key, or is passed to onInvalid", async (scene) => {
   const space = await spaceOf(scene);
   const configs = space.json(Config);
   const play = async (): Promise<void> => {
@@ -80,7 +80,7 @@ test("json: an invalid stored value is an error that names its key, or goes to o
   await scene.until(play());
 });
 
-test("json: a value that could not be read back is not written", async (scene) => {
+test("json: a value that would fail validation when read back is not written", async (scene) => {
   const space = await spaceOf(scene);
   const invalid = { code: "invalid", outcome: "notApplied" };
   const slow = z.number().refine((value) => Promise.resolve(value > 0));
@@ -109,7 +109,7 @@ test("json: a value that could not be read back is not written", async (scene) =
   await scene.until(play());
 });
 
-test("json: stores a schema's input, and reads its output", async (scene) => {
+test("json: with a transforming schema, put stores the input and get returns the transformed value", async (scene) => {
   const space = await spaceOf(scene);
   const lengths = space.json(z.string().transform((text) => Promise.resolve(text.length)));
   await scene.until(lengths.put("k", "four"));
@@ -117,7 +117,7 @@ test("json: stores a schema's input, and reads its output", async (scene) => {
   assert.deepEqual([length, (await scene.until(space.get("k"))).found?.text()], [4, '"four"']);
 });
 
-test("json: concurrent updates are all applied, and keep the key's TTL unless they name one", async (scene) => {
+test("json: concurrent updates are all applied, and keep the key's TTL unless an option changes it", async (scene) => {
   const space = await spaceOf(scene);
   const counters = space.json((value) => z.number().parse(value));
   const add = (options = {}) => counters.update("n", (count = 0) => count + 1, options);

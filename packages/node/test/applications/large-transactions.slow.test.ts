@@ -29,7 +29,7 @@ async function filled(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
   return { cluster, stores, processes, client, clientOf };
 }
 
-test("large transactions: a delete takes effect once and whole, although every node crashes during it", async (scene) => {
+test("a large range delete is applied once and atomically, even if every node crashes midway", async (scene) => {
   const { cluster, stores, client, clientOf } = await filled(scene);
   const { revision } = await scene.until(client.put("mark", ""));
   const watch = clientOf("watcher").watch(FOLDER, { startRevision: revision + 1 });
@@ -70,7 +70,7 @@ test("large transactions: a lease is renewed while a delete is being applied", a
   assert.equal((await scene.until(deleted, 30_000)).revision, revision + 1);
 });
 
-test("large transactions: one delete empties a full store, which then takes puts again", async (scene) => {
+test("large transactions: one range delete empties a full store, which then accepts puts again", async (scene) => {
   const { client } = await filled(scene, 350_000);
   await assert.rejects(scene.until(client.put("more", "", { timeoutMs: 1000 })), {
     code: "storageFull",

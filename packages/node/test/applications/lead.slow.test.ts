@@ -36,7 +36,7 @@ async function setUp(scene: Scene) {
 }
 
 for (const way of ["signal", "close"]) {
-  test(`lead: stopped by ${way}, it resigns as soon as its function has ended`, async (scene) => {
+  test(`client.lead: when stopped by ${way}, resigns as soon as its callback has returned`, async (scene) => {
     const { a, b } = await setUp(scene);
     const first = candidate(a.client, async (leading) => {
       await untilAborted(leading);
@@ -57,7 +57,7 @@ for (const way of ["signal", "close"]) {
   });
 }
 
-test("lead: a waiting candidate leaves the queue when its client closes", async (scene) => {
+test("client.lead: a waiting candidate leaves the queue when its client closes", async (scene) => {
   const { a, b } = await setUp(scene);
   await scene.until(a.client.campaign("e", ""));
   const waiting = candidate(b.client);
@@ -68,7 +68,7 @@ test("lead: a waiting candidate leaves the queue when its client closes", async 
   await assert.rejects(candidate(b.client).ended, { code: "closed" });
 });
 
-test("lead: a waiting candidate also leaves the queue if it closes during a failover", async (scene) => {
+test("client.lead: a waiting candidate leaves the queue even if its client closes during a failover", async (scene) => {
   const { cluster, a, b } = await setUp(scene);
   await scene.until(a.client.campaign("e", ""));
   candidate(b.client);
@@ -78,7 +78,7 @@ test("lead: a waiting candidate also leaves the queue if it closes during a fail
   assert.equal((await scene.until(a.client.list({ prefix: "e/" }))).count, 1);
 });
 
-test("lead: after a loss, the next run waits for the previous one to end", async (scene) => {
+test("client.lead: after losing leadership, does not rerun the callback until the previous run has ended", async (scene) => {
   const { a, b } = await setUp(scene);
   const slow = candidate(a.client.namespace("app/"), async (leading) => {
     await leading.proclaim(`token ${leading.token}`);
@@ -94,7 +94,7 @@ test("lead: after a loss, the next run waits for the previous one to end", async
   assert.equal(leader?.text(), `token ${slow.runs[1]?.token}`);
 });
 
-test("lead: a function that returns passes the leadership on, without a busy loop", async (scene) => {
+test("client.lead: a callback that returns gives up leadership, without causing a busy loop", async (scene) => {
   const { a, b } = await setUp(scene);
   const brief = candidate(a.client, () => undefined);
   await scene.runFor(20_000);
@@ -105,7 +105,7 @@ test("lead: a function that returns passes the leadership on, without a busy loo
   assert.deepEqual([steady.isRunning, brief.codes], [true, []]);
 });
 
-test("lead: it outlasts a failed request of its function, but not a bug", async (scene) => {
+test("client.lead: retries if the callback throws a RequestError, but rejects on any other error", async (scene) => {
   const { a } = await setUp(scene);
   const bug = new TypeError("a bug");
   const failing = candidate(a.client, async () => {
@@ -118,7 +118,7 @@ test("lead: it outlasts a failed request of its function, but not a bug", async 
 });
 
 for (const [state, takeAway] of Object.entries(OUTAGES)) {
-  test(`lead: one candidate leads again after the cluster was ${state}`, async (scene) => {
+  test(`client.lead: exactly one candidate leads again after the cluster was ${state}`, async (scene) => {
     const { cluster, a, b } = await setUp(scene);
     const both = [candidate(a.client), candidate(b.client)];
     const leaders = (): number => both.filter(({ isRunning }) => isRunning).length;
@@ -134,7 +134,7 @@ for (const [state, takeAway] of Object.entries(OUTAGES)) {
   });
 }
 
-test("lead: it leads again after a restore and after a rebuild", async (scene) => {
+test("client.lead: regains leadership after the cluster is restored or rebuilt", async (scene) => {
   const { cluster, a } = await setUp(scene);
   const backup = cluster.snapshotDisks();
   const only = candidate(a.client);
@@ -150,7 +150,7 @@ test("lead: it leads again after a restore and after a rebuild", async (scene) =
   }
 });
 
-test("lead: a paused leader sees its loss as soon as it runs again", async (scene) => {
+test("client.lead: a paused process sees its lost leadership as soon as it resumes", async (scene) => {
   const { a } = await setUp(scene);
   const only = candidate(a.client);
   await scene.runFor(500);
@@ -162,7 +162,7 @@ test("lead: a paused leader sees its loss as soon as it runs again", async (scen
   assert.deepEqual([only.runs.length, only.isRunning], [2, true]);
 });
 
-test("lead: it outlasts a denial, unless it was never a candidate", async (scene) => {
+test("client.lead: retries after access is revoked, but rejects if its first campaign is denied", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   const connect = (kind: "admin" | "user", name: string) => {
     scene.streams.certify(kind, simCertificate({ kind, name, serial: "1", clusterId: "main" }));
@@ -195,7 +195,7 @@ test("lead: it outlasts a denial, unless it was never a candidate", async (scene
   }
 });
 
-test("lead: wrong arguments are refused, and an aborted signal ends it at once", async (scene) => {
+test("client.lead: rejects invalid arguments, and returns at once if its signal is already aborted", async (scene) => {
   const { client } = scene.program("a", { endpoints: ["nowhere:1"] });
   const lead = (options: object, name = "e") =>
     scene.until(client.lead(name, "", () => assert.fail(), options as LeadOptions));
@@ -206,7 +206,7 @@ test("lead: wrong arguments are refused, and an aborted signal ends it at once",
   await lead({ signal: AbortSignal.abort() });
 });
 
-test("lead: it reports why it cannot campaign, and leads once it can", async (scene) => {
+test("client.lead: reports an outage through onError, and becomes leader once the cluster is back", async (scene) => {
   const { cluster, a } = await setUp(scene);
   cluster.stop();
   const only = candidate(a.client);
@@ -217,7 +217,7 @@ test("lead: it reports why it cannot campaign, and leads once it can", async (sc
   assert.equal(only.isRunning, true);
 });
 
-test("lead: it reports that the store has no room for its key", async (scene) => {
+test("client.lead: reports storageFull through onError when the store is full", async (scene) => {
   const { endpoints } = await scene.cluster({
     hosts: ["n1"],
     storeLimits: { ...STORE_LIMITS, maxBytes: 1000 },

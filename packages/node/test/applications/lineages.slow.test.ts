@@ -5,7 +5,7 @@ import { test } from "./scene.ts";
 const HISTORY_CHANGED = { code: "historyChanged" };
 
 for (const clusterId of ["other", "main"]) {
-  test(`lineage: a client does not fail over to another cluster named ${clusterId}`, async (scene) => {
+  test(`cluster identity: a client does not fail over to another cluster named ${clusterId}`, async (scene) => {
     const cluster = await scene.cluster();
     const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId });
     const endpoints = [...cluster.endpoints, ...other.endpoints];
@@ -24,7 +24,7 @@ for (const clusterId of ["other", "main"]) {
   });
 }
 
-test("lineage: a cluster without an origin is known by its members", async (scene) => {
+test("cluster identity: until all founders have started, a client recognizes its cluster by the members", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -39,7 +39,7 @@ test("lineage: a cluster without an origin is known by its members", async (scen
   assert.equal(other.lineage.revision, 0);
 });
 
-test("lineage: a member's name and address do not prove a node without an origin", async (scene) => {
+test("cluster identity: a client refuses a new cluster's node that reuses a member's name and address", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
   const { client } = scene.program("app", { endpoints: ["n2:7001"] });
@@ -57,7 +57,7 @@ test("lineage: a member's name and address do not prove a node without an origin
 
 for (const hasMetFollower of [true, false]) {
   const first = hasMetFollower ? "follower" : "leader";
-  test(`lineage: a rebuild without an origin is noticed at the former ${first}`, async (scene) => {
+  test(`cluster identity: with one founder never started, a client detects a rebuild at the former ${first}`, async (scene) => {
     const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
     const startTwo = async (): Promise<string> => {
       for (const server of cluster.servers.slice(1)) server.start();
@@ -87,7 +87,7 @@ for (const hasMetFollower of [true, false]) {
   });
 }
 
-test("lineage: clusterId picks the cluster, and limits what the client follows", async (scene) => {
+test("cluster identity: with the clusterId option, a client uses only the cluster with that ID", async (scene) => {
   const cluster = await scene.cluster();
   const other = await scene.cluster({ name: "other", hosts: ["other"] });
   const endpoints = [...other.endpoints, ...cluster.endpoints];
@@ -101,7 +101,7 @@ test("lineage: clusterId picks the cluster, and limits what the client follows",
   assert.equal(successor.lineage.revision, 0);
 });
 
-test("lineage: a stranger at one member's address is not a rebuild", async (scene) => {
+test("cluster identity: another cluster's node at one member's address is not mistaken for a rebuild", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints.slice(0, 1) });
   await scene.until(client.put("k", "1"));
@@ -113,7 +113,7 @@ test("lineage: a stranger at one member's address is not a rebuild", async (scen
   assert.equal(stranger.lineage.revision, 0);
 });
 
-test("lineage: after each rebuild an idle client fails once, and then works", async (scene) => {
+test("cluster identity: after each rebuild, an idle client's first call fails and later calls succeed", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   await scene.until(client.put("k", "first"));
@@ -129,7 +129,7 @@ test("lineage: after each rebuild an idle client fails once, and then works", as
 });
 
 for (const restarts of [0, 3]) {
-  test(`lineage: a restore ends watches and locks, after ${restarts} more restarts`, async (scene) => {
+  test(`cluster identity: a restore ends watches and locks, even after ${restarts} further restarts`, async (scene) => {
     const cluster = await scene.cluster();
     const app = scene.program("app", { endpoints: cluster.endpoints });
     const lock = await scene.until(app.client.lock("m", { ttlMs: 600_000 }));
@@ -161,7 +161,7 @@ for (const restarts of [0, 3]) {
 }
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  test(`lineage: a waiting write does not reach a restored cluster of ${hosts.length} before its epoch`, async (scene) => {
+  test(`cluster identity: a write prepared before a restore is not applied to the restored ${hosts.length}-node cluster`, async (scene) => {
     const cluster = await scene.cluster({ hosts });
     const { client } = scene.program("app", { endpoints: cluster.endpoints });
     // The write races the new leader's first commit.
@@ -184,7 +184,7 @@ for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
   });
 }
 
-test("lineage: restarts and failovers are not a change of lineage", async (scene) => {
+test("cluster identity: restarts and failovers are not mistaken for a restore or rebuild", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   const watch = client.watch("k", { startRevision: 1 });
@@ -197,7 +197,7 @@ test("lineage: restarts and failovers are not a change of lineage", async (scene
   }
 });
 
-test("lineage: a node that never had a leader does not decide the cluster", async (scene) => {
+test("cluster identity: a client does not bind to the cluster of a node that never had a leader", async (scene) => {
   new Deployment(scene, { name: "main", hosts: ["lonely", "gone"] }).servers[0]?.start();
   const { client } = scene.program("app", { endpoints: ["lonely:7001", "n1:7001"] });
   await assert.rejects(scene.until(client.put("k", "1")), { outcome: "notApplied" });

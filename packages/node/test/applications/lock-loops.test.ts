@@ -12,7 +12,7 @@ async function looping(scene: Scene) {
   return { client, other, holderLease };
 }
 
-test("lock: a loop reuses one lease, with a new token and signal each turn", async (scene) => {
+test("lock: repeated acquisitions reuse one lease, each with a new token and signal", async (scene) => {
   const { client, other, holderLease } = await looping(scene);
   const leases = new Set();
   let token = 0;
@@ -32,7 +32,7 @@ test("lock: a loop reuses one lease, with a new token and signal each turn", asy
   assert.deepEqual(await scene.until(other.leases()), []);
 });
 
-test("lock: releasing a turn twice does not end the next one", async (scene) => {
+test("lock: releasing an old acquisition again does not release the current acquisition", async (scene) => {
   const { client, holderLease } = await looping(scene);
   const first = await scene.until(client.lock("m"));
   await scene.until(first.release());
@@ -43,7 +43,7 @@ test("lock: releasing a turn twice does not end the next one", async (scene) => 
   assert.notEqual(await holderLease(), undefined);
 });
 
-test("lock: a key that the program has read never comes back", async (scene) => {
+test("lock: a lock key that the application has read is never reused", async (scene) => {
   const { client, other } = await looping(scene);
   const keys = new Set();
   for (let turn = 0; turn < 2; turn += 1) {
@@ -56,14 +56,14 @@ test("lock: a key that the program has read never comes back", async (scene) => 
   assert.equal(keys.size, 4);
 });
 
-test("lock: a loop whose release fails frees the lock after its TTL", async (scene) => {
+test("lock: if a release fails on a reused lease, the lock is freed after its TTL", async (scene) => {
   const { client, other } = await looping(scene);
   const lock = await scene.until(client.lock("m", { ttlMs: 3000 }));
   await assert.rejects(scene.until(lock.release({ signal: AbortSignal.abort() })));
   await scene.until(other.lock("m"), 5000);
 });
 
-test("lock: a loop goes on after its lease was revoked by another client", async (scene) => {
+test("lock: can be acquired again after another client revoked the reused lease", async (scene) => {
   const { client, other, holderLease } = await looping(scene);
   const lock = await scene.until(client.lock("m"));
   await scene.until(other.revokeLease(String(await holderLease())));
@@ -71,7 +71,7 @@ test("lock: a loop goes on after its lease was revoked by another client", async
   assert.equal((await scene.until(client.lock("m"))).signal.aborted, false);
 });
 
-test("lock: a release shares its log entry with the previous holder's return to the queue", async (scene) => {
+test("lock: under contention, releasing and re-queueing take about one log entry per acquisition", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("looper", { endpoints: cluster.endpoints });
   const takeTurns = async (count: number): Promise<void> => {

@@ -3,13 +3,13 @@ import { checkBusyHolder } from "../../../sim/src/applications/busy-holder.ts";
 import { test } from "./scene.ts";
 
 for (const round of [1, 2, 3]) {
-  test(`lock: a holder that blocks its event loop keeps it through failover ${round}`, async (scene) => {
+  test(`lock: a holder that blocks its event loop keeps the lock through a failover (run ${round})`, async (scene) => {
     const cluster = await scene.cluster();
     await checkBusyHolder(scene, cluster, (endpoints) => scene.program("busy", { endpoints }));
   });
 }
 
-test("lock: a holder keeps it while each turn of its loop takes a third of its time", async (scene) => {
+test("lock: a holder keeps the lock even if each event loop turn takes a third of the TTL", async (scene) => {
   const cluster = await scene.cluster();
   const holder = scene.program("holder", { endpoints: cluster.endpoints });
   const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));
@@ -18,7 +18,7 @@ test("lock: a holder keeps it while each turn of its loop takes a third of its t
   assert.equal(lock.signal.reason, undefined);
 });
 
-test("lock: a waiter gets it when it is released between the waiter's read and its watch", async (scene) => {
+test("lock: a waiter does not miss a release that happens between its read and its watch", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const { client } = scene.program("holder", { endpoints: cluster.endpoints });
   const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
@@ -34,7 +34,7 @@ test("lock: a waiter gets it when it is released between the waiter's read and i
   }
 });
 
-test("lease: its time counts from the keep-alive, however late the reply is read", async (scene) => {
+test("lease: the TTL counts from when the keep-alive was sent, not from when the reply is read", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = scene.program("holder", { endpoints: cluster.endpoints });
   const lease = await scene.until(holder.client.grantLease(3000));
@@ -56,7 +56,7 @@ test("lease: its time counts from the keep-alive, however late the reply is read
   assert.equal(lease.signal.aborted, true, "its key is gone");
 });
 
-test("lease: a machine that slept through its time knows that when it wakes", async (scene) => {
+test("lease: a machine suspended for longer than the TTL sees the lease as lost on waking", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = scene.program("holder", { endpoints: cluster.endpoints });
   const lease = await scene.until(holder.client.grantLease(5000));
@@ -66,7 +66,7 @@ test("lease: a machine that slept through its time knows that when it wakes", as
   assert.equal(lease.signal.aborted, true);
 });
 
-test("lock: its holder keeps it while others fill a slow link with large values", async (scene) => {
+test("lock: a holder keeps the lock while other clients saturate a slow link with large values", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
   const connect = (name: string) =>
     scene.program(name, { endpoints: cluster.endpoints, timeoutMs: 60_000 }).client;
@@ -85,7 +85,7 @@ test("lock: its holder keeps it while others fill a slow link with large values"
   );
 });
 
-test("lock: a holder reconnects although each turn outlasts the connect timeout", async (scene) => {
+test("lock: a holder reconnects even if each event loop turn exceeds the connect timeout", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = scene.program("holder", { endpoints: cluster.endpoints });
   const lock = await scene.until(holder.client.lock("m", { ttlMs: 45_000 }));

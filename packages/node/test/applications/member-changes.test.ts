@@ -15,7 +15,7 @@ test("changeMembers: a removal resolves only once the new configuration is commi
   await scene.until(change);
 });
 
-test("changeMembers: a replacement whose new node has not caught up is not complete", async (scene) => {
+test("changeMembers: a replacement reports isComplete: false until the new node has caught up", async (scene) => {
   const { endpoints } = await scene.cluster();
   const { client } = scene.program("a", { endpoints });
   const change = { kind: "replace", id: "n3", withId: "n4", address: "n4:7001" } as const;

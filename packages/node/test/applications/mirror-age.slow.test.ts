@@ -15,11 +15,11 @@ async function setUp(scene: Scene) {
   return { cluster, app, writer, states, onStateChange };
 }
 
-test("mirror age: at a member that falls behind it is honest, and a watch moves", (scene) =>
+test("mirror: reports its true age at a lagging member, and a watch moves to another member", (scene) =>
   checkSlowMember(scene));
 
 for (const isSuspended of [false, true]) {
-  test(`mirror age: it is right at once after a ${isSuspended ? "suspension" : "pause"}`, async (scene) => {
+  test(`mirror: its age is correct immediately after a ${isSuspended ? "machine suspension" : "process pause"}`, async (scene) => {
     const { app, writer } = await setUp(scene);
     const discovery = await scene.until(app.client.discover("web"));
     const resume = app.pause(isSuspended);
@@ -33,7 +33,7 @@ for (const isSuspended of [false, true]) {
   });
 }
 
-test("mirror age: a slow validator makes it stale, but does not move its watch", async (scene) => {
+test("mirror: reports tooStale while a slow validator lags, and becomes current once it catches up", async (scene) => {
   const { cluster, app, writer, states, onStateChange } = await setUp(scene);
   const json = (value: unknown) => app.sleep(1000).then(() => value);
   const mirror = await scene.until(app.client.mirror("k", { json, onStateChange }));
@@ -45,7 +45,7 @@ test("mirror age: a slow validator makes it stale, but does not move its watch",
   assert.deepEqual([states, mirror.get("k")], [["disconnected tooStale", "current -"], 10]);
 });
 
-test("mirror age: idle mirrors share their reads, and write nothing", async (scene) => {
+test("mirror: idle mirrors share their freshness checks, and write nothing", async (scene) => {
   const { cluster, app, states, onStateChange } = await setUp(scene);
   const opening = Array.from({ length: 500 }, () => app.client.mirror("k", { onStateChange }));
   const mirrors = await scene.until(Promise.all(opening));
@@ -57,7 +57,7 @@ test("mirror age: idle mirrors share their reads, and write nothing", async (sce
   assert.deepEqual([states, cluster.lineage.revision], [[], 1]);
 });
 
-test("watch: stays at a sound node while its own link is too slow", async (scene) => {
+test("watch: stays on a healthy node when the client's own link is the bottleneck", async (scene) => {
   const { app, writer } = await setUp(scene);
   const losses: string[] = [];
   const watch = app.client.watch("k", { onDisconnect: ({ message }) => losses.push(message) });
@@ -76,7 +76,7 @@ test("watch: stays at a sound node while its own link is too slow", async (scene
   await scene.until(reading);
 });
 
-test("watch: leaves a partitioned member even before it has missed a change", async (scene) => {
+test("watch: moves away from a partitioned member even before any change is missed", async (scene) => {
   const cluster = await scene.cluster();
   const isolated = cluster.servers.find(({ isLeader }) => !isLeader);
   assert.ok(isolated !== undefined);
@@ -88,7 +88,7 @@ test("watch: leaves a partitioned member even before it has missed a change", as
   assert.equal(connects, 2);
 });
 
-test("mirror age: a slow first load is reported only after the call has resolved", async (scene) => {
+test("mirror: after a slow first load, onStateChange is called only once the opening call has resolved", async (scene) => {
   const { app, writer } = await setUp(scene);
   await scene.until(writer.put("services/web/a", "1"));
   const json = (value: unknown) => app.sleep(7000).then(() => value);

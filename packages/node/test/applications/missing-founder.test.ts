@@ -25,7 +25,7 @@ async function setUp(scene: Scene) {
 
 for (const hasOrigin of [false, true]) {
   const rebuilt = hasOrigin ? "with all founders" : "without another founder";
-  test(`missing founder: a rebuild ${rebuilt} is noticed at unknown nodes`, async (scene) => {
+  test(`with one founder never started, a client detects a rebuild ${rebuilt} at nodes new to it`, async (scene) => {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
     scene.cut("app", [met]);
     const joinFirst = scene.cut("app", ["n1"]);
@@ -40,14 +40,14 @@ for (const hasOrigin of [false, true]) {
   });
 }
 
-test("missing founder: a failover to unknown nodes is no rebuild", async (scene) => {
+test("with one founder never started, a failover to nodes new to the client is not mistaken for a rebuild", async (scene) => {
   const { client, start, unmet, join } = await setUp(scene);
   await start(["n1", unmet]);
   join();
   assert.equal((await scene.until(client.put("k", "2"))).revision, 2);
 });
 
-test("missing founder: a hello from before the nodes met is renewed", async (scene) => {
+test("with one founder never started, a client that connected before the other two met can use both", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   const joinPeers = scene.cut("n2", ["n3"]);
   for (const server of cluster.servers.slice(1)) server.start();

@@ -11,7 +11,7 @@ async function twoClusters(scene: Scene, clusterId = "main") {
 }
 
 for (const clusterId of ["main", "other"]) {
-  test(`endpoints: calls are refused while one leads to another cluster named ${clusterId}`, async (scene) => {
+  test(`endpoints: calls fail while one endpoint belongs to another cluster named ${clusterId}`, async (scene) => {
     const { main, other, endpoints } = await twoClusters(scene, clusterId);
     const { client } = scene.program("app", { endpoints });
     // The wrong cluster replies first.
@@ -33,7 +33,7 @@ for (const clusterId of ["main", "other"]) {
   });
 }
 
-test("endpoints: a cluster without an origin is told from another by its members", async (scene) => {
+test("endpoints: until all founders have started, same-named clusters are distinguished by their members", async (scene) => {
   const main = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of main.servers.slice(1)) server.start();
   await scene.cluster({ name: "other", hosts: ["other"], clusterId: "main" });
@@ -50,7 +50,7 @@ test("endpoints: the option clusterId chooses between clusters, with a warning",
   assert.match(warnings.join(), /other at other:7001/u);
 });
 
-test("endpoints: a silent one delays only the first call, and warns once if it is of another cluster", async (scene) => {
+test("endpoints: a silent endpoint delays only the first call, and causes one warning if it is another cluster's", async (scene) => {
   const { main, other, endpoints } = await twoClusters(scene);
   const { client, name, warnings } = scene.program("app", { endpoints });
   const join = scene.cut(name, other.hosts);
@@ -65,7 +65,7 @@ test("endpoints: a silent one delays only the first call, and warns once if it i
   assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
 });
 
-test("endpoints: a wrong one that replies alone causes a warning, and a member does not", async (scene) => {
+test("endpoints: if only one endpoint replies, the client warns unless the others are in its member list", async (scene) => {
   const { main, endpoints } = await twoClusters(scene);
   const right = scene.program("right", { endpoints: main.endpoints });
   scene.cut(right.name, main.hosts.slice(1));
@@ -119,7 +119,7 @@ for (const at of [0, 1, 2]) {
   });
 }
 
-test("endpoints: a cluster's last node is no stray, although another cluster still lists its host", async (scene) => {
+test("endpoints: a cluster's last live node causes mixedClusters, even if the other cluster lists its address", async (scene) => {
   const other = await scene.cluster({ name: "other", hosts: ["other", "second", "n3"] });
   other.servers[2]?.crash(true);
   const main = await scene.cluster();

@@ -26,7 +26,7 @@ const SELECTIONS: readonly (readonly [Keys, readonly string[]])[] = [
 ];
 
 for (const prefixes of [["p/"], ["p\xFF"], ["\xFF\xFF"], ["\0"], ["p", "\xFF", "q"]]) {
-  test(`namespace ${JSON.stringify(prefixes)}: lists, watches and deletes stay inside`, async (scene) => {
+  test(`namespace ${JSON.stringify(prefixes)}: lists, watches and deletes affect only keys inside the namespace`, async (scene) => {
     const client = await clientOf(scene);
     const space = prefixes.reduce<KeySpace>((outer, one) => outer.namespace(bytes(one)), client);
     const whole = prefixes.join("");
@@ -62,7 +62,7 @@ for (const prefixes of [["p/"], ["p\xFF"], ["\xFF\xFF"], ["\0"], ["p", "\xFF", "
   });
 }
 
-test("namespace: single keys, conditions and nested transactions use its keys", async (scene) => {
+test("namespace: the prefix applies to single keys, conditions and nested transactions", async (scene) => {
   const client = await clientOf(scene);
   const space = client.namespace("app/");
   const play = async (): Promise<void> => {
@@ -88,7 +88,7 @@ test("namespace: single keys, conditions and nested transactions use its keys", 
   await scene.until(play());
 });
 
-test("namespace: a range of several replies continues inside it, in both directions", async (scene) => {
+test("namespace: a paged range read stays inside the namespace, in both sort directions", async (scene) => {
   const client = await clientOf(scene);
   const space = client.namespace("m/");
   const names = ["\0", "a", "b", "c", "d"];
@@ -106,7 +106,7 @@ test("namespace: a range of several replies continues inside it, in both directi
   await scene.until(play());
 });
 
-test("namespace: a lease shows only its keys, and locks and elections are its own", async (scene) => {
+test("namespace: a lease's key list, locks and elections are scoped to the namespace", async (scene) => {
   const client = await clientOf(scene);
   const [one, two] = [client.namespace("one/"), client.namespace("two/")];
   const play = async (): Promise<void> => {
@@ -129,7 +129,7 @@ test("namespace: a lease shows only its keys, and locks and elections are its ow
   await scene.until(play());
 });
 
-test("namespace: refuses an empty prefix and a key that it makes too long, and ends with its client", async (scene) => {
+test("namespace: rejects an empty prefix, and a key that is too long once prefixed", async (scene) => {
   const client = await clientOf(scene);
   assert.throws(() => client.namespace(""), { code: "invalid" });
   assert.throws(() => client.namespace(undefined as never), { code: "invalid" });

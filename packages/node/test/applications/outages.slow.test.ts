@@ -16,7 +16,7 @@ async function abandonKey(scene: Scene, cluster: Deployment, ttlMs: number) {
 
 for (const kind of OUTAGE_KINDS) {
   for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-    test(`outage: renewed leases outlast ${kind} of ${hosts.length}, twice`, async (scene) => {
+    test(`outage (${kind}): renewed leases survive two outages of a ${hosts.length}-node cluster`, async (scene) => {
       const cluster = await scene.cluster({ hosts });
       const outage = { kind, durationMs: 8000 };
       const start = (name: string) => scene.program(name, { endpoints: cluster.endpoints });
@@ -25,7 +25,7 @@ for (const kind of OUTAGE_KINDS) {
     });
   }
 
-  test(`outage: a lease with a second left can be renewed after ${kind}`, async (scene) => {
+  test(`outage (${kind}): a lease that had one second left can still be renewed afterwards`, async (scene) => {
     const cluster = await scene.cluster();
     const { client, lease } = await abandonKey(scene, cluster, 5000);
     await scene.runFor(4000);
@@ -40,7 +40,7 @@ for (const kind of OUTAGE_KINDS) {
   });
 }
 
-test("outage: one that is shorter than the shortest lease is not charged", async (scene) => {
+test("an outage shorter than the minimum lease TTL does not count against a lease", async (scene) => {
   const cluster = await scene.cluster();
   const { client, lease } = await abandonKey(scene, cluster, 2000);
   await scene.runFor(660);
@@ -53,7 +53,7 @@ test("outage: one that is shorter than the shortest lease is not charged", async
 
 for (const hasPower of [true, false]) {
   const how = hasPower ? "is killed" : "loses power";
-  test(`outage: a dead lease expires while each leader ${how}`, async (scene) => {
+  test(`an abandoned lease expires on time even if one leader after another ${how}`, async (scene) => {
     const cluster = await scene.cluster();
     const key = await abandonKey(scene, cluster, 5000);
     const startMs = scene.nowMs;
@@ -68,7 +68,7 @@ for (const hasPower of [true, false]) {
   });
 }
 
-test("outage: a dead lease expires although the disk stalls all the time", async (scene) => {
+test("an abandoned lease still expires when the disk stalls repeatedly", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const key = await abandonKey(scene, cluster, 5000);
   for (let stalls = 0; !key.isGone; stalls++) {
@@ -78,7 +78,7 @@ test("outage: a dead lease expires although the disk stalls all the time", async
   }
 });
 
-test("outage: a restart without leases does not prolong the next one", async (scene) => {
+test("a cluster restart with no active leases does not extend a lease granted afterwards", async (scene) => {
   const cluster = await scene.cluster();
   await abandonKey(scene, cluster, 2000);
   await scene.runFor(3000);
@@ -88,7 +88,7 @@ test("outage: a restart without leases does not prolong the next one", async (sc
   assert.ok(await scene.runUntil(() => key.isGone, 2500));
 });
 
-test("outage: a write that waits for longer than its session's TTL succeeds", async (scene) => {
+test("a write succeeds exactly once through an outage longer than its session's TTL", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   await scene.until(client.put("k", "1"));
@@ -104,7 +104,7 @@ test("outage: a write that waits for longer than its session's TTL succeeds", as
   assert.equal((await scene.until(put)).revision, 2);
 });
 
-test("outage: a lock that was given up meanwhile is free at once afterwards", async (scene) => {
+test("a lock lost during an outage goes to the next waiter as soon as the cluster returns", async (scene) => {
   const cluster = await scene.cluster();
   const client = (name: string) => scene.program(name, { endpoints: cluster.endpoints }).client;
   const lock = await scene.until(client("holder").lock("m", { ttlMs: 3000 }));
@@ -119,7 +119,7 @@ test("outage: a lock that was given up meanwhile is free at once afterwards", as
   assert.ok((await scene.until(waiting, 1000)).token > lock.token);
 });
 
-test("outage: a lock outlasts one that is shorter than its TTL", async (scene) => {
+test("a lock survives an outage that is shorter than its TTL", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("holder", { endpoints: cluster.endpoints });
   const lock = await scene.until(client.lock("m", { ttlMs: 10_000 }));

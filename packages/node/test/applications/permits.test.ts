@@ -12,7 +12,7 @@ async function countKeys(scene: Scene, client: QuorateClient): Promise<number> {
   return (await scene.until(client.list({ prefix: "m/" }))).kvs.length;
 }
 
-test("tryLock: it takes a free lock, and writes nothing when it is held", async (scene) => {
+test("tryLock: acquires a free lock, and returns null without writing if the lock is held", async (scene) => {
   const [a, b] = await twoClients(scene);
   const lock = await scene.until(a.tryLock("m"));
   assert.ok(lock !== null);
@@ -22,7 +22,7 @@ test("tryLock: it takes a free lock, and writes nothing when it is held", async 
   assert.ok(((await scene.until(b.tryLock("m")))?.token ?? 0) > lock.token);
 });
 
-test("tryLock: one of several at once wins, and the rest leave nothing", async (scene) => {
+test("tryLock: exactly one of several concurrent calls wins, and the others leave no key or lease", async (scene) => {
   const [a, b] = await twoClients(scene);
   const locks = await scene.until(Promise.all([a, b, a, b].map((one) => one.tryLock("m"))));
   assert.equal(locks.filter((lock) => lock !== null).length, 1);
@@ -30,12 +30,12 @@ test("tryLock: one of several at once wins, and the rest leave nothing", async (
   assert.equal((await scene.until(a.leases())).length, 1);
 });
 
-test("tryLock: without a cluster it fails within the client's timeout", async (scene) => {
+test("tryLock: fails within the client's timeout if the cluster is unreachable", async (scene) => {
   const { client } = scene.program("a", { endpoints: ["n1:7001"], timeoutMs: 500 });
   await scene.until(assert.rejects(client.tryLock("m"), { code: "unreachable" }), 1000);
 });
 
-test("withLock: it returns the result or the error, and releases the lock", async (scene) => {
+test("withLock: passes on the callback's result or error, and releases the lock", async (scene) => {
   const [a, b] = await twoClients(scene);
   const seen: Holding[] = [];
   const result = a.withLock("m", async (holding) => {
@@ -52,7 +52,7 @@ test("withLock: it returns the result or the error, and releases the lock", asyn
   assert.equal(await countKeys(scene, a), 0);
 });
 
-test("withLock: a loss is reported, whether or not the function notices", async (scene) => {
+test("withLock: rejects if the lock was lost, whether or not the callback noticed", async (scene) => {
   const [a, b] = await twoClients(scene);
   const lost = { code: "leaseNotFound", outcome: "unknown", message: /the lock "m" was lost/u };
   const unaware = a.withLock("m", ({ key }) => b.delete(key));
@@ -69,7 +69,7 @@ test("withLock: a loss is reported, whether or not the function notices", async 
   await scene.until(assert.rejects(closed, lost));
 });
 
-test("semaphore: at most `limit` hold it, in order of arrival", async (scene) => {
+test("semaphore: grants at most `limit` permits at a time, in order of arrival", async (scene) => {
   const clients = await twoClients(scene);
   const held: Permit[] = [];
   const order: number[] = [];
@@ -91,7 +91,7 @@ test("semaphore: at most `limit` hold it, in order of arrival", async (scene) =>
   assert.equal(await countKeys(scene, clients[0]), 0);
 });
 
-test("semaphore: another limit is refused while it is in use", async (scene) => {
+test("semaphore: acquiring with a different limit is refused while permits are held", async (scene) => {
   const [a, b] = await twoClients(scene);
   const permit = await scene.until(a.semaphore("m", 2).acquire());
   const other = b.semaphore("m", 5);
@@ -104,7 +104,7 @@ test("semaphore: another limit is refused while it is in use", async (scene) => 
   assert.notEqual(await scene.until(other.tryAcquire()), null);
 });
 
-test("semaphore: it never shares a turn with a lock of the same name", async (scene) => {
+test("semaphore: a permit and a lock with the same name are never held at the same time", async (scene) => {
   const [a, b] = await twoClients(scene);
   const semaphore = a.semaphore("m", 5);
   const first = await scene.until(semaphore.acquire());
@@ -120,7 +120,7 @@ test("semaphore: it never shares a turn with a lock of the same name", async (sc
   await scene.until(second);
 });
 
-test("semaphore: a wait ends on a timeout, an abort and a close", async (scene) => {
+test("semaphore: a waiting acquire fails on a timeout, an abort or the client's close", async (scene) => {
   const [a, b] = await twoClients(scene);
   await scene.until(a.semaphore("m", 1).acquire());
   const semaphore = b.semaphore("m", 1);

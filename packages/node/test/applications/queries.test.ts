@@ -77,7 +77,7 @@ test("a query at any member sees the last command, and writes no entry", async (
   }
 });
 
-test("a partitioned member serves only stale queries that allow its age and go back for nobody", async (scene) => {
+test("a partitioned member serves only stale queries, within maxStalenessMs and never older than the client has seen", async (scene) => {
   const { follower, isolate, connect, query, add } = await start(scene);
   isolate(follower);
   await add();
@@ -106,7 +106,7 @@ test("queries are answered while every disk is full", async (scene) => {
   assert.equal(await scene.until(query(2, { waitMs: 3000 })), null);
 });
 
-test("a method called query is unreachable without answersQueries", async (scene) => {
+test("an application's query method is never called unless answersQueries is set", async (scene) => {
   const { leader, counterAt, query } = await start(scene);
   counterAt(leader).answersQueries = false;
   await assert.rejects(
@@ -116,7 +116,7 @@ test("a method called query is unreachable without answersQueries", async (scene
   assert.equal(counterAt(leader).evaluations, 0);
 });
 
-test("a query that throws or returns no bytes fails only its caller, also during a wait", async (scene) => {
+test("a query handler that throws or returns a wrong type fails only that call, even a waiting call", async (scene) => {
   const { leader, counterAt, query, add } = await start(scene);
   const counter = counterAt(leader);
   const options = { ...FOREVER, endpoint: leader.address };
@@ -159,7 +159,7 @@ test("a member that loads a snapshot runs no query until it has finished", async
   assert.equal(await scene.until(linearizable), 120);
 });
 
-test("an idle wait is not evaluated again, and ends with null at waitMs", async (scene) => {
+test("a waiting query is not re-evaluated for unrelated writes, and returns null after waitMs", async (scene) => {
   const { leader, counterAt, client, query } = await start(scene);
   await scene.until(client.put("k", "1"));
   const beganMs = scene.nowMs;
@@ -172,7 +172,7 @@ test("an idle wait is not evaluated again, and ends with null at waitMs", async 
   await assert.rejects(query(1, { waitMs: -1 }), { code: "invalid" });
 });
 
-test("aborting a wait or closing its client frees it at the member", async (scene) => {
+test("aborting a waiting query or closing its client frees the query's memory on the node", async (scene) => {
   const { leader, counterAt, connect, query, add } = await start(scene);
   await add();
   const usedBytes = leader.serving?.budget.usedBytes;
@@ -193,7 +193,7 @@ test("aborting a wait or closing its client frees it at the member", async (scen
 });
 
 for (const fault of ["crashed", "frozen", "partitioned", "stuck"]) {
-  test(`linearizable and stale waiters leave a ${fault} member`, async (scene) => {
+  test(`waiting queries, both linearizable and stale, fail over from a ${fault} member`, async (scene) => {
     const { leader, follower, isolate, connect, query } = await start(scene);
     await scene.until(query(0));
     await scene.runFor(100);
@@ -214,7 +214,7 @@ for (const fault of ["crashed", "frozen", "partitioned", "stuck"]) {
   });
 }
 
-test("600 slow waiters neither block their connection nor hold the event loop", async (scene) => {
+test("600 slow waiting queries block neither their connection nor the node's event loop", async (scene) => {
   const { leader, counterAt, query, add } = await start(scene);
   await add();
   const process = leader.process ?? assert.fail();
@@ -232,7 +232,7 @@ test("600 slow waiters neither block their connection nor hold the event loop", 
   assert.ok(most > 1 && most < 100, `${most} evaluations in one turn`);
 });
 
-test("waiters stay within the memory budget, and one without room still gets its answer", async (scene) => {
+test("waiting queries stay within the memory budget, and a query that does not fit is still answered", async (scene) => {
   const budgetBytes = 2 * 1024 * 1024;
   const { leader, client, add } = await start(scene, { budgetBytes });
   await add();

@@ -10,7 +10,7 @@ async function clientOf(scene: Scene) {
 
 const invalid = (message: RegExp) => ({ code: "invalid", outcome: "notApplied", message });
 
-test("recipes: a value that JSON cannot carry is refused with its path", async (scene) => {
+test("json: a value that JSON cannot represent is rejected with the path of the offending field", async (scene) => {
   const client = await clientOf(scene);
   const values = client.json();
   const promise = Promise.resolve({ a: 1 });
@@ -45,7 +45,7 @@ test("recipes: a value that JSON cannot carry is refused with its path", async (
   assert.throws(() => json({ a: [promise] }), invalid(/^value\.a\[0\]: /u));
 });
 
-test("recipes: an option without effect is refused with the right place", async (scene) => {
+test("recipes: an option that would have no effect is rejected, and the error says what to use instead", async (scene) => {
   const client = await clientOf(scene);
   const ttl = { ttlMs: 60_000 };
   for (const [method, given, message] of [
@@ -67,7 +67,7 @@ test("recipes: an option without effect is refused with the right place", async 
   }
 });
 
-test("recipes: a TTL in seconds is refused, except by the calls of 0.1", async (scene) => {
+test("recipes: a ttlMs that looks like seconds is rejected, except by methods that existed in 0.1", async (scene) => {
   const client = await clientOf(scene);
   const options = { ttlMs: 30 };
   const permits = client.semaphore("s", 2);
@@ -86,7 +86,7 @@ test("recipes: a TTL in seconds is refused, except by the calls of 0.1", async (
   assert.equal((await scene.until(client.grantLease(30))).ttlMs, 2000);
 });
 
-test("recipes: they print their state, and their loops end with the client", async (scene) => {
+test("mirrors and discoveries show their state in util.inspect, and their iterators end when the client closes", async (scene) => {
   const client = await clientOf(scene);
   const registration = await scene.until(client.register("web", "here", { id: "1" }));
   const mirror = await scene.until(client.mirror(ALL_KEYS));

@@ -50,28 +50,39 @@ function play(
   });
 }
 
-play("a small one is a single revision, and can itself be reverted", {}, async ({ client }) => {
-  await client.txn({ success: ["gone", "same", "wrong"].map((key) => op.put(`app/${key}`, "1")) });
-  const { revision: toRevision } = await client.put("other", "1");
-  await client.delete("app/gone");
-  await client.put("app/same", "1");
-  for (const key of ["app/wrong", "app/new", "other"]) await client.put(key, "2");
-  const mistaken = await contentOf(client);
-  let lines: string[] = [];
-  const declined = await client.revert(APP, {
-    toRevision,
-    confirm: (preview) => (lines = linesOf(preview)).length === 0,
-  });
-  assert.deepEqual(lines, ["create app/gone", "change app/wrong", "delete app/new"]);
-  assert.deepEqual([declined.created, await contentOf(client)], [0, mistaken]);
+play(
+  "a small revert takes a single revision, and can itself be reverted",
+  {},
+  async ({ client }) => {
+    await client.txn({
+      success: ["gone", "same", "wrong"].map((key) => op.put(`app/${key}`, "1")),
+    });
+    const { revision: toRevision } = await client.put("other", "1");
+    await client.delete("app/gone");
+    await client.put("app/same", "1");
+    for (const key of ["app/wrong", "app/new", "other"]) await client.put(key, "2");
+    const mistaken = await contentOf(client);
+    let lines: string[] = [];
+    const declined = await client.revert(APP, {
+      toRevision,
+      confirm: (preview) => (lines = linesOf(preview)).length === 0,
+    });
+    assert.deepEqual(lines, ["create app/gone", "change app/wrong", "delete app/new"]);
+    assert.deepEqual([declined.created, await contentOf(client)], [0, mistaken]);
 
-  const { revision, previewRevision } = await client.revert(APP, { toRevision });
-  assert.equal(revision, declined.revision + 1);
-  assert.deepEqual(await contentOf(client), ["app/gone=1", "app/same=1", "app/wrong=1", "other=2"]);
-  assert.equal((await client.revert(APP, { toRevision })).revision, revision, "nothing is left");
-  await client.revert(APP, { toRevision: previewRevision });
-  assert.deepEqual(await contentOf(client), mistaken);
-});
+    const { revision, previewRevision } = await client.revert(APP, { toRevision });
+    assert.equal(revision, declined.revision + 1);
+    assert.deepEqual(await contentOf(client), [
+      "app/gone=1",
+      "app/same=1",
+      "app/wrong=1",
+      "other=2",
+    ]);
+    assert.equal((await client.revert(APP, { toRevision })).revision, revision, "nothing is left");
+    await client.revert(APP, { toRevision: previewRevision });
+    assert.deepEqual(await contentOf(client), mistaken);
+  },
+);
 
 play("keys that change after the preview are kept and reported", {}, async ({ client }) => {
   await client.txn({ success: ["a", "b", "c", "d"].map((key) => op.put(key, "old")) });
@@ -93,43 +104,48 @@ play("keys that change after the preview are kept and reported", {}, async ({ cl
   ]);
 });
 
-play("leaves locks and ended leases alone, and keeps live ones", {}, async ({ client }) => {
-  const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
-  const [live, ended, ending] = [await grant("a1"), await grant("a2"), await grant("a3")];
-  for (const lease of [live, ended, ending]) await client.put(`app/of-${lease.id}`, "", { lease });
-  await client.put("app/lock/a1", "", { lease: live });
-  const { revision: toRevision } = await client.put("app/plain", "");
-  // The holder keeps its lease, so only the key's name shows that it must not come back.
-  await client.deleteRange(APP);
-  await ended.revoke();
-  await client.put("app/lock/a4", "", { lease: await grant("a4") });
-  const held = await client.lock("app/mutex");
+play(
+  "skips lock keys and keys of ended leases, and restores keys with live leases",
+  {},
+  async ({ client }) => {
+    const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
+    const [live, ended, ending] = [await grant("a1"), await grant("a2"), await grant("a3")];
+    for (const lease of [live, ended, ending])
+      await client.put(`app/of-${lease.id}`, "", { lease });
+    await client.put("app/lock/a1", "", { lease: live });
+    const { revision: toRevision } = await client.put("app/plain", "");
+    // The holder keeps its lease, so only the key's name shows that it must not come back.
+    await client.deleteRange(APP);
+    await ended.revoke();
+    await client.put("app/lock/a4", "", { lease: await grant("a4") });
+    const held = await client.lock("app/mutex");
 
-  // Inside this namespace, the keys do not look like those of a lock.
-  const within = await client.namespace("app/lock/").revert(ALL_KEYS, { toRevision });
-  assert.deepEqual([within.created, within.deleted, within.skipped], [0, 0, 2]);
-  const result = await client.revert(APP, {
-    toRevision,
-    confirm: async (preview) => {
-      const skips = [
-        "lock app/lock/a1",
-        "lock app/lock/a4",
-        `lock ${Buffer.from(held.key).toString()}`,
-        "leaseEnded app/of-a2",
-      ];
-      assert.deepEqual(linesOf(preview).slice(3), skips);
-      await ending.revoke();
-      return true;
-    },
-  });
-  assert.deepEqual([result.created, result.skipped, result.failed], [2, 5, 0]);
-  await held.release();
-  const { kvs } = await client.list(APP);
-  const found = kvs.map((record) => `${record.keyText()} ${record.lease}`);
-  assert.deepEqual(found, ["app/lock/a4 a4", "app/of-a1 a1", "app/plain null"]);
-});
+    // Inside this namespace, the keys do not look like those of a lock.
+    const within = await client.namespace("app/lock/").revert(ALL_KEYS, { toRevision });
+    assert.deepEqual([within.created, within.deleted, within.skipped], [0, 0, 2]);
+    const result = await client.revert(APP, {
+      toRevision,
+      confirm: async (preview) => {
+        const skips = [
+          "lock app/lock/a1",
+          "lock app/lock/a4",
+          `lock ${Buffer.from(held.key).toString()}`,
+          "leaseEnded app/of-a2",
+        ];
+        assert.deepEqual(linesOf(preview).slice(3), skips);
+        await ending.revoke();
+        return true;
+      },
+    });
+    assert.deepEqual([result.created, result.skipped, result.failed], [2, 5, 0]);
+    await held.release();
+    const { kvs } = await client.list(APP);
+    const found = kvs.map((record) => `${record.keyText()} ${record.lease}`);
+    assert.deepEqual(found, ["app/lock/a4 a4", "app/of-a1 a1", "app/plain null"]);
+  },
+);
 
-play("takes no key from the lease that now has it", ONE_NODE, async ({ client }) => {
+play("skips keys that are now attached to a different lease", ONE_NODE, async ({ client }) => {
   const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
   const [a, b, negative] = [await grant("a1"), await grant("b1"), await grant("fffffffffffffff0")];
   for (const key of ["leader", "member", "unleased", "election/161"]) {
@@ -160,7 +176,7 @@ play("takes no key from the lease that now has it", ONE_NODE, async ({ client })
 });
 
 play(
-  "takes the largest keys and values, through a file without a name",
+  "handles maximum-size keys and values by spilling to an unlinked temporary file",
   ONE_NODE,
   async ({ client }) => {
     const space = client.namespace(Buffer.alloc(KEY_MAX_BYTES - 1, 0xff));
@@ -190,7 +206,7 @@ play(
 const SMALL = { ...ONE_NODE, storeLimits: { ...STORE_LIMITS, maxBytes: 1_000_000 } };
 
 play(
-  "finishes although its own writes get its revision compacted",
+  "finishes even if its own writes cause the target revision to be compacted",
   SMALL,
   async ({ client }, scene) => {
     const toRevision = await fill(client, "app/", 1500, "x".repeat(400));
@@ -204,27 +220,37 @@ play(
   },
 );
 
-play("makes room in a store that the mistake has filled", SMALL, async ({ client }) => {
-  const { revision: toRevision } = await client.put("app/port", "80");
-  const confirm = async () => (await client.put("padding", "x".repeat(700_000))).created;
-  await client.txn({ success: [op.put("app/port", "0"), op.put("app/junk", "x".repeat(400_000))] });
-  await client.revert(APP, { toRevision, confirm });
-  assert.deepEqual(await contentOf(client.namespace("app/")), ["port=80"]);
-});
+play(
+  "succeeds in a full store when deleting the unwanted keys frees enough space",
+  SMALL,
+  async ({ client }) => {
+    const { revision: toRevision } = await client.put("app/port", "80");
+    const confirm = async () => (await client.put("padding", "x".repeat(700_000))).created;
+    await client.txn({
+      success: [op.put("app/port", "0"), op.put("app/junk", "x".repeat(400_000))],
+    });
+    await client.revert(APP, { toRevision, confirm });
+    assert.deepEqual(await contentOf(client.namespace("app/")), ["port=80"]);
+  },
+);
 
-play("an interrupted one says so, and a second run does the rest", {}, async ({ client }) => {
-  const toRevision = await fill(client, "app/", 300, "old");
-  await client.deleteRange(APP);
-  const abort = new AbortController();
-  const options = { toRevision, signal: abort.signal, onProgress: () => abort.abort() };
-  await assert.rejects(client.revert(APP, options), {
-    code: "canceled",
-    outcome: "unknown",
-    message: /to revision 6 is incomplete/u,
-  });
-  assert.ok((await client.revert(APP, { toRevision })).created <= 200);
-  assert.equal((await client.list(APP)).count, 300);
-});
+play(
+  "an interrupted run is reported as incomplete, and a second run finishes the work",
+  {},
+  async ({ client }) => {
+    const toRevision = await fill(client, "app/", 300, "old");
+    await client.deleteRange(APP);
+    const abort = new AbortController();
+    const options = { toRevision, signal: abort.signal, onProgress: () => abort.abort() };
+    await assert.rejects(client.revert(APP, options), {
+      code: "canceled",
+      outcome: "unknown",
+      message: /to revision 6 is incomplete/u,
+    });
+    assert.ok((await client.revert(APP, { toRevision })).created <= 200);
+    assert.equal((await client.list(APP)).count, 300);
+  },
+);
 
 test("revert: a plan is not applied to a cluster that was rebuilt after the preview", async (scene) => {
   const { cluster, client } = await setUp(scene);
@@ -245,7 +271,7 @@ test("revert: a plan is not applied to a cluster that was rebuilt after the prev
   assert.deepEqual(await scene.until(contentOf(client)), []);
 });
 
-test("revert: needs the permissions of its reads and writes, and names a lease that it may not use", async (scene) => {
+test("revert: requires read and write permissions, and reports keys whose lease the user may not use", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   const clientOf = (kind: "admin" | "user", name: string) => {
     scene.streams.certify(kind, simCertificate({ kind, name, serial: "1", clusterId: "main" }));
@@ -275,22 +301,26 @@ test("revert: needs the permissions of its reads and writes, and names a lease t
   await scene.until(body(), 60_000);
 });
 
-play("to a time keeps the changes up to it", {}, async ({ client }, scene) => {
-  for (const value of ["first", "second", "third"]) {
-    await client.put("app/a", value);
-    await new Promise<void>((wake) => scene.after(1000, wake));
-  }
-  const { value: first } = await client.history(APP, { order: "oldest" }).next();
-  const after = (ms: number) => ({ to: new Date((first?.time ?? assert.fail()).getTime() + ms) });
-  assert.equal((await client.revert(APP, after(1500))).toRevision, 2);
-  assert.deepEqual(await contentOf(client), ["app/a=second"]);
-  // Revision 0 would read as the current one.
-  await assert.rejects(client.revert(APP, after(-1)), { message: /still empty/u });
-  await client.compact(3);
-  await assert.rejects(client.revert(APP, after(500)), { code: "compacted" });
-});
+play(
+  "with a target time, keeps the changes made up to that time",
+  {},
+  async ({ client }, scene) => {
+    for (const value of ["first", "second", "third"]) {
+      await client.put("app/a", value);
+      await new Promise<void>((wake) => scene.after(1000, wake));
+    }
+    const { value: first } = await client.history(APP, { order: "oldest" }).next();
+    const after = (ms: number) => ({ to: new Date((first?.time ?? assert.fail()).getTime() + ms) });
+    assert.equal((await client.revert(APP, after(1500))).toRevision, 2);
+    assert.deepEqual(await contentOf(client), ["app/a=second"]);
+    // Revision 0 would read as the current one.
+    await assert.rejects(client.revert(APP, after(-1)), { message: /still empty/u });
+    await client.compact(3);
+    await assert.rejects(client.revert(APP, after(500)), { code: "compacted" });
+  },
+);
 
-play("refuses options that could be misread, and the future", ONE_NODE, async ({ client }) => {
+play("rejects ambiguous options and a future revision", ONE_NODE, async ({ client }) => {
   await client.put("app/a", "1");
   for (const options of [
     [undefined, {}, { toRevision: 0 }, { revision: 1 }, { to: 1 }, { to: new Date(Number.NaN) }],

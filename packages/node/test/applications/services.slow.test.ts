@@ -46,7 +46,7 @@ test("services: discovery follows instances that join, change and leave", async 
   await assert.rejects(registration.update("c"), { code: "closed", outcome: "notApplied" });
 });
 
-test("services: an instance repairs whatever happens to its key", async (scene) => {
+test("services: a registration restores its key after a delete, an overwrite or a lease revocation", async (scene) => {
   const { program, admin, untilState } = await setUp(scene);
   const states: string[] = [];
   const options = { ...WEB_1, onStateChange: (state: string) => states.push(state) };
@@ -68,7 +68,7 @@ test("services: an instance repairs whatever happens to its key", async (scene) 
   assert.equal(states.join(), "registering,registered,".repeat(3).slice(0, -1));
 });
 
-test("services: after a partition, an instance returns with its latest value", async (scene) => {
+test("services: after a partition, an instance registers again with its latest value", async (scene) => {
   const { cluster, program, untilListed } = await setUp(scene);
   const registration = await scene.until(program("app").client.register("web", "a", WEB_1));
   const join = scene.cut("app", cluster.hosts);
@@ -82,7 +82,7 @@ test("services: after a partition, an instance returns with its latest value", a
   await untilListed("1=b");
 });
 
-test("services: a restart of the whole cluster leaves no gap in the list", async (scene) => {
+test("services: an instance's key is never deleted during a restart of the whole cluster", async (scene) => {
   const { cluster, program, web, untilListed } = await setUp(scene);
   const states: string[] = [];
   const options = { id: "1", onStateChange: (state: string) => states.push(state) };
@@ -120,7 +120,7 @@ test("services: a restarted process replaces its dead predecessor, even after a 
   }
 });
 
-test("services: the end of a predecessor does not touch its successor's key", async (scene) => {
+test("services: a replaced instance that expires or deregisters does not affect its successor's key", async (scene) => {
   const { program, web, untilListed, untilState } = await setUp(scene);
   const dead = program("dead");
   await scene.until(dead.client.register("web", "dead", WEB_1));
@@ -136,7 +136,7 @@ test("services: the end of a predecessor does not touch its successor's key", as
   assert.equal(web.instances, instances);
 });
 
-test("services: a superseded process returns when its successor leaves", async (scene) => {
+test("services: a superseded instance registers again when its successor deregisters", async (scene) => {
   const { program, untilListed, untilState } = await setUp(scene);
   const old = await scene.until(program("old").client.register("web", "old", WEB_1));
   const successor = await scene.until(program("new").client.register("web", "new", WEB_1));
@@ -147,7 +147,7 @@ test("services: a superseded process returns when its successor leaves", async (
   await untilState(old, "registered");
 });
 
-test("services: a signal deregisters at once, and a closed client after the TTL", async (scene) => {
+test("services: an abort signal deregisters at once, while a closed client's instance expires after its TTL", async (scene) => {
   const { program, web, untilListed } = await setUp(scene);
   const { client } = program("app");
   const controller = new AbortController();
@@ -177,7 +177,7 @@ test("services: discovery skips an instance whose value is invalid", async (scen
   );
 });
 
-test("services: wrong arguments and an unreachable cluster fail the call", async (scene) => {
+test("services: register fails on invalid arguments or an unreachable cluster, and writes nothing", async (scene) => {
   const { cluster, admin } = await setUp(scene);
   await assert.rejects(
     admin.register("services/web", "a"),

@@ -17,7 +17,7 @@ function times<Value>(create: (name: string) => Value): Value[] {
   return Array.from({ length: MANY }, (_, at) => create(`name-${at}`));
 }
 
-test("signals: sharing one causes no warning on Node.js 20, and leaks no listener", async (scene) => {
+test("sharing one AbortSignal among many calls causes no listener warning on Node.js 20, and no leak", async (scene) => {
   const { endpoints } = await scene.cluster();
   const { client } = scene.program("app", { endpoints });
   const original = AbortController;

@@ -32,11 +32,14 @@ async function untilFree(scene: Scene, cluster: Deployment): Promise<void> {
 }
 
 for (const seed of [2, 3]) {
-  test(`budget: greedy clients get true outcomes from a tiny one (${seed})`, checkTightBudget);
+  test(
+    `memory budget: clients that overload a tiny budget still get correct outcomes (${seed})`,
+    checkTightBudget,
+  );
 }
 
 for (const route of ["at the leader", "through a follower"]) {
-  test(`budget: when it is full, a lease lives and deletes work ${route}`, async (scene) => {
+  test(`memory budget: when it is full, lease renewals and deletes still work ${route}`, async (scene) => {
     const cluster = await scene.cluster(SMALL);
     const leads = route === "at the leader";
     const at = cluster.servers.findIndex(({ isLeader }) => isLeader === leads);
@@ -60,7 +63,7 @@ for (const route of ["at the leader", "through a follower"]) {
   });
 }
 
-test("budget: a transaction is not proposed until its reply has room", async (scene) => {
+test("memory budget: a transaction is not proposed until there is memory for its reply", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 30_000 });
   const { revision } = await scene.until(client.put("large", Buffer.alloc(300 * KIB)));
@@ -73,7 +76,7 @@ test("budget: a transaction is not proposed until its reply has room", async (sc
   assert.equal((await scene.until(large, 200)).revision, revision + 2);
 });
 
-test("budget: replies that outgrow their estimate are sent later, and applied once", async (scene) => {
+test("memory budget: a transaction whose reply exceeds the estimate is applied once, and answered later", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
   const { revision } = await scene.until(client.put("grows", ""));
@@ -88,7 +91,7 @@ test("budget: replies that outgrow their estimate are sent later, and applied on
   assert.deepEqual([(budget?.refusals.get("pending") ?? 0) > 0, budget?.evictions], [true, 0]);
 });
 
-test("budget: one user's watches leave room for another's", async (scene) => {
+test("memory budget: one user's many watches do not stop another user from opening a watch", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { endpoints } = cluster;
   const [hog, other] = ["hog", "other"].map((name) => scene.program(name, { endpoints }).client);
@@ -102,7 +105,7 @@ test("budget: one user's watches leave room for another's", async (scene) => {
   await untilFree(scene, cluster);
 });
 
-test("budget: a watch whose room connections have taken is told, and resumes", async (scene) => {
+test("memory budget: a watch dropped because connections use up the memory is notified, and later resumes", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { endpoints } = cluster;
   const { client } = scene.program("app", { endpoints });
@@ -119,7 +122,7 @@ test("budget: a watch whose room connections have taken is told, and resumes", a
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
 
-test("connections: on a full plaintext port, a member and another host get in", async (scene) => {
+test("a peer and another host can still connect when one host has filled a node's connection limit", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
   const [full, peer] = cluster.servers;
   const endpoints = cluster.endpoints.slice(0, 1);

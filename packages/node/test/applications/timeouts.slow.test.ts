@@ -129,7 +129,7 @@ async function prepareCalls(
 }
 
 for (const [state, takeAway] of Object.entries(OUTAGES)) {
-  test(`timeouts: every method keeps its limits while the cluster is ${state}`, async (scene) => {
+  test(`timeouts: every client method honours its timeout and signal while the cluster is ${state}`, async (scene) => {
     const cluster = await scene.cluster();
     const { client } = scene.program("waker", { endpoints: cluster.endpoints });
     const groups = [];
@@ -171,7 +171,7 @@ for (const [state, takeAway] of Object.entries(OUTAGES)) {
   });
 }
 
-nodeTest("timeouts: every public method that waits has a row", () => {
+nodeTest("timeouts: the timeout tests cover every public asynchronous client method", () => {
   // `npm run verify` keeps this page equal to the package's declarations.
   const page = readFileSync(new URL("../../../../docs/reference/api.md", import.meta.url), "utf8");
   const [clientPart = ""] = page.split("\n## quorate/node");

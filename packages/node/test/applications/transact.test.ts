@@ -28,15 +28,15 @@ test("transact: concurrent increments are all applied, each once", async (scene)
 
 type Meddle = (other: KeySpace) => Promise<unknown>;
 const RACES: readonly (readonly [string, number, Meddle])[] = [
-  ["a key that it read changes", 2, (other) => other.put("a", "2")],
-  ["a key that it read is deleted", 2, (other) => other.delete("a")],
-  ["a key that it found absent is created", 2, (other) => other.put("absent", "")],
-  ["a key is added to its range", 2, (other) => other.put("r/2", "")],
-  ["a key is deleted from its range", 2, (other) => other.delete("r/1")],
-  ["only keys that it did not read change", 1, (other) => other.put("out", "theirs")],
+  ["a key in the read set changes", 2, (other) => other.put("a", "2")],
+  ["a key in the read set is deleted", 2, (other) => other.delete("a")],
+  ["a key that was read as absent is created", 2, (other) => other.put("absent", "")],
+  ["a key is added to a listed range", 2, (other) => other.put("r/2", "")],
+  ["a key is deleted from a listed range", 2, (other) => other.delete("r/1")],
+  ["only keys outside the read set change", 1, (other) => other.put("out", "theirs")],
 ];
 for (const [what, attempts, meddle] of RACES) {
-  test(`transact: runs ${attempts} time(s) if ${what}`, async (scene) => {
+  test(`transact: the callback runs ${attempts} time(s) if ${what}`, async (scene) => {
     const { client, other } = await setUp(scene);
     const [mine, theirs] = [client.namespace("ns/"), other.namespace("ns/")];
     await scene.until(theirs.txn({ success: [op.put("a", "1"), op.put("r/1", "")] }));
@@ -52,14 +52,14 @@ for (const [what, attempts, meddle] of RACES) {
 }
 
 const LIMITED_RACES: readonly (readonly [string, number, Meddle])[] = [
-  ["a key is added before the last one", 2, (other) => other.put("r/35", "")],
-  ["the last key changes", 2, (other) => other.put("r/4", "new")],
-  ["the last key is deleted", 2, (other) => other.delete("r/4")],
-  ["a key is added after the last one", 1, (other) => other.put("r/45", "")],
-  ["a key that it cut off is deleted", 1, (other) => other.delete("r/5")],
+  ["a key is added before the last returned key", 2, (other) => other.put("r/35", "")],
+  ["the last returned key changes", 2, (other) => other.put("r/4", "new")],
+  ["the last returned key is deleted", 2, (other) => other.delete("r/4")],
+  ["a key is added after the last returned key", 1, (other) => other.put("r/45", "")],
+  ["a key beyond the limit is deleted", 1, (other) => other.delete("r/5")],
 ];
 for (const [what, attempts, meddle] of LIMITED_RACES) {
-  test(`transact: a list with a limit runs ${attempts} time(s) if ${what}`, async (scene) => {
+  test(`transact: a callback that lists with a limit runs ${attempts} time(s) if ${what}`, async (scene) => {
     const { client, other } = await setUp(scene);
     await scene.until(other.txn({ success: [2, 3, 4, 5].map((at) => op.put(`r/${at}`, "")) }));
     const run = async (tx: Tx): Promise<number> => {
@@ -78,7 +78,7 @@ for (const [what, attempts, meddle] of LIMITED_RACES) {
   });
 }
 
-test("transact: a list reads up to its limit, even in several parts", async (scene) => {
+test("transact: list() returns keys up to its limit, even if the result spans several pages", async (scene) => {
   const { client } = await setUp(scene);
   const value = Buffer.alloc(1_500_000);
   for (let at = 10; at < 22; at++) await scene.until(client.put(`k${at}`, value));
@@ -90,7 +90,7 @@ test("transact: a list reads up to its limit, even in several parts", async (sce
   await assert.rejects(count({ limit: 1, order: "descend" }), { code: "invalid" });
 });
 
-test("transact: reads one revision, even that of an empty store, and commits nothing if it only reads", async (scene) => {
+test("transact: a read-only transaction reads at a single revision without retrying, even on an empty store", async (scene) => {
   const { client, other } = await setUp(scene);
   const run = async (tx: Tx) => {
     const a = await textAt(tx, "a");
@@ -159,7 +159,7 @@ test("transact: does not run again after a commit whose outcome is unknown", asy
   assert.deepEqual(await contents(), ["n=1"]);
 });
 
-test("transact: gives up at either limit with `conflict`, and names the key", async (scene) => {
+test("transact: fails with `conflict` and names the key when maxAttempts or timeoutMs is reached", async (scene) => {
   const { client, other, contents } = await setUp(scene);
   const run = async (tx: Tx): Promise<void> => {
     await increment(tx);
@@ -177,7 +177,7 @@ test("transact: gives up at either limit with `conflict`, and names the key", as
   assert.deepEqual(await contents(), ["n=theirs"]);
 });
 
-test("transact: time that runs out after a conflict is a `conflict`", async (scene) => {
+test("transact: a timeout after a conflict is reported as `conflict`", async (scene) => {
   const { client, other, contents } = await setUp(scene);
   const sleep = (ms: number) => new Promise<void>((wake) => scene.after(ms, wake));
   const failsWithConflict = async (linger: (tx: Tx) => Promise<unknown>): Promise<void> => {
@@ -207,7 +207,7 @@ test("transact: time that runs out after a conflict is a `conflict`", async (sce
   assert.deepEqual(await contents(), ["n=theirs"]);
 });
 
-test("transact: a commit that times out after a conflict stays `unknown`", async (scene) => {
+test("transact: a commit that times out has the outcome `unknown`, even after an earlier conflict", async (scene) => {
   const { client, other } = await setUp(scene);
   const run = async (tx: Tx): Promise<void> => {
     await increment(tx);
@@ -245,7 +245,7 @@ test("transact: writes nothing if its function throws, hangs, is canceled or out
   assert.deepEqual(await contents(), []);
 });
 
-test("transact: what it read in one lineage is not committed to the next", async (scene) => {
+test("transact: fails with `historyChanged` if the cluster is rebuilt between the read and the commit", async (scene) => {
   const { cluster, client, other } = await setUp(scene);
   await scene.until(client.put("n", "100"));
   let resume = (): void => undefined;
@@ -267,7 +267,7 @@ test("transact: what it read in one lineage is not committed to the next", async
   assert.equal((await scene.until(other.get("n"))).found?.text(), "1");
 });
 
-test("transact: explains its size limits, and a missing await", async (scene) => {
+test("transact: exceeding a size limit or omitting an await fails with an explanatory error", async (scene) => {
   const { client, contents } = await setUp(scene);
   const attempt = (run: (tx: Tx) => unknown) => scene.until(client.transact(run));
   const putMany = (count: number, value: Uint8Array | string) => (tx: Tx) => {

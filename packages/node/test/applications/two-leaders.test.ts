@@ -16,7 +16,7 @@ async function plainCluster(scene: Scene, hosts: string[], leaseReads = false) {
   return { cluster, old, client, others };
 }
 
-test("plain elections: a partition has two leaders, and the old one's clients move to the new one", async (scene) => {
+test("plain elections: when a partition leaves two leaders, clients of the old leader move to the new leader", async (scene) => {
   const { cluster, old, client, others } = await plainCluster(scene, [
     "n1",
     "n2",
@@ -42,7 +42,7 @@ test("plain elections: a partition has two leaders, and the old one's clients mo
 });
 
 for (const leaseReads of [false, true]) {
-  test(`plain elections: a leader without a majority refuses writes, ${leaseReads ? "and with lease reads steps down" : "but stays in office"}`, async (scene) => {
+  test(`plain elections: a leader without a majority refuses writes, ${leaseReads ? "and steps down if lease reads are on" : "but does not step down"}`, async (scene) => {
     const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"], leaseReads);
     for (const node of others) node.crash();
     await scene.runFor(1000);
@@ -54,7 +54,7 @@ for (const leaseReads of [false, true]) {
   });
 }
 
-test("described entries: a write is applied, its retry is a duplicate, and a failed condition is refused", async (scene) => {
+test("log inspection: shows a write as applied, its retry as duplicate and a failed condition as refused", async (scene) => {
   const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"]);
   scene.streams.block(old.id, "user");
   const put = client.put("z", "1");

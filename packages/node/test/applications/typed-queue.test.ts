@@ -11,7 +11,7 @@ const jobQueue = defineApplication({ waiting: [] as number[] })
   .command("take", ({ waiting }) => waiting.shift())
   .query("next", ({ waiting }) => waiting[0]);
 
-test("typed queue: fifty waiting workers write no entry, and take each job once across a killed leader", async (scene) => {
+test("typed queue: 50 workers wait without writing to the log, and take each job once despite a leader crash", async (scene) => {
   const cluster = await scene.cluster({ applicationOf: jobQueue });
   const connect = (name: string) =>
     scene
@@ -49,7 +49,7 @@ test("typed queue: fifty waiting workers write no entry, and take each job once 
   );
 });
 
-test("typed queue: a refusal and bad input fail only their caller, and the log shows them as refused", async (scene) => {
+test("typed queue: a RefusalError or invalid input fails only that call, and the log shows the call as refused", async (scene) => {
   const cluster = await scene.cluster({ applicationOf: jobQueue });
   const { client } = scene.program("producer", { endpoints: cluster.endpoints });
   const queue = client.application<typeof jobQueue>();
@@ -79,7 +79,7 @@ test("typed queue: a refusal and bad input fail only their caller, and the log s
   );
 });
 
-test("typed queue: failed calls show their caller, and accept null options", async (scene) => {
+test("typed queue: a failed call has its caller in the stack trace, and null options are accepted", async (scene) => {
   const cluster = await scene.cluster({ applicationOf: jobQueue });
   const { client } = scene.program("producer", { endpoints: cluster.endpoints });
   const queue = client.application();

@@ -63,7 +63,7 @@ const CHANGES: readonly Change[] = [
   ({ bytes }, n) => bytes.fill(n),
 ];
 
-test("typed state: commands match plain JavaScript, refusals change nothing, and snapshots make no difference", () => {
+test("typed state: random commands match a plain JavaScript model, across rollbacks and snapshot restores", () => {
   const steps = fc.array(fc.tuple(fc.constantFrom(...CHANGES), fc.nat(3)));
   const property = fc.property(fc.array(fc.tuple(steps, fc.boolean())), (commands) => {
     const model = createState();
@@ -94,7 +94,7 @@ test("typed state: a query that changes anything fails, and the state stays as i
   }
 });
 
-test("typed values: those that MessagePack would change survive exactly, in their own memory", () => {
+test("typed values: values that plain MessagePack would alter round-trip exactly, without aliasing the buffer", () => {
   const value = [
     [undefined, null, -0, Number.NaN, -Infinity, 2 ** 53, 1n, -(2n ** 2000n), new Date(-1)],
     ["\uD800", `\uFEFF${"é".repeat(100)}`, `${"x".repeat(100)}\uDC00`],
@@ -113,7 +113,7 @@ test("typed values: the encoding in logs and snapshots is fixed", () => {
   assert.equal(hex, "0000001697920002a161920202a162920801920901920aa26666");
 });
 
-test("typed state: a list that is deeper than the stack survives a snapshot", () => {
+test("typed state: a linked list deeper than the call stack survives a snapshot", () => {
   const { application, run } = createMember({ head: {} });
   run((state) => {
     for (let at = 0; at < 20_000; at += 1) state.head = { next: state.head };
@@ -124,7 +124,7 @@ test("typed state: a list that is deeper than the stack survives a snapshot", ()
   assert.deepEqual(application.hash(), before);
 });
 
-test("typed state: a value that a snapshot would lose is refused initially, in a change and in a result", () => {
+test("typed state: an unserializable value is rejected in the initial state, in a mutation and in a result", () => {
   const { application, run } = createMember({ list: [] as unknown[] });
   const before = application.hash();
   const getter = Object.defineProperty({}, "a", { get: () => 1, enumerable: true });
@@ -176,7 +176,7 @@ test("typed state: a version with a new field gets the same state from an old sn
   assert.notDeepEqual(restored.hash(), old.application.hash());
 });
 
-test("typed calls: bad names, bytes, input and asynchronous code get a reply and change nothing", () => {
+test("typed calls: an unknown command, invalid input or an async handler returns an error and changes nothing", () => {
   const definition = defineApplication({ n: 0 })
     .command("add", z.number(), (state, n) => (state.n += n))
     .command(
@@ -207,7 +207,7 @@ test("typed calls: bad names, bytes, input and asynchronous code get a reply and
   assert.throws(() => definition.query("a", async () => await Promise.resolve(1)), /synchronous/u);
 });
 
-test("typed calls: one that the leader rejected stays rejected when a later version replays it", () => {
+test("typed calls: a call that the leader rejected stays rejected when a later version replays the log", () => {
   const base = defineApplication({ n: 0 });
   const old = base.command("add", z.number().max(5), (state, n) => (state.n += n))();
   const next = base
@@ -231,7 +231,7 @@ test("typed calls: a handler that changes its argument leaves the schema's defau
   assert.deepEqual(decode(application.apply(Buffer.from("add"))), ["ok", 1]);
 });
 
-test("typed state: a constant that is stored and changed through the state keeps its value", () => {
+test("typed state: storing a constant in the state and mutating the state leaves the original unchanged", () => {
   for (const constant of [createState(), Object.freeze(createState())]) {
     const { run } = createMember({ all: [] as (typeof constant)[] });
     for (const change of CHANGES) {
@@ -246,7 +246,7 @@ test("typed state: a constant that is stored and changed through the state keeps
   }
 });
 
-test("typed state: __proto__ and constructor are ordinary keys of an object from the same command", () => {
+test("typed state: __proto__ and constructor are ordinary keys of an object created by the running command", () => {
   const { run } = createMember({ user: {} as Record<string, { n?: number }> });
   for (const key of ["__proto__", "constructor"]) {
     run((state) => {
@@ -260,7 +260,7 @@ test("typed state: __proto__ and constructor are ordinary keys of an object from
   }
 });
 
-test("typed state: an old version passes on a new version's field without hashing it", () => {
+test("typed state: an old version keeps a newer version's field in snapshots but leaves it out of the hash", () => {
   const [old, next] = [defineApplication({ a: 1 }), createMember({ added: 0, a: 1 })];
   next.run((state) => state.added++);
   let snapshot = next.application.save();
@@ -276,7 +276,7 @@ test("typed state: an old version passes on a new version's field without hashin
   );
 });
 
-test("typed calls: exceptions are logged with their index, 20 a minute, and refusals are not", (t) => {
+test("typed calls: handler exceptions other than RefusalError are logged with their index, at most 20 a minute", (t) => {
   const lines: string[] = [];
   t.mock.method(console, "error", (line: string) => lines.push(line));
   const application = defineApplication({}).command("run", (_state, _input, { index }) => {

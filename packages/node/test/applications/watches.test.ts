@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "./scene.ts";
 
-test("watch: leaves a member that answers but has stopped applying", async (scene) => {
+test("watch: fails over from a member that responds but has stopped applying entries", async (scene) => {
   const cluster = await scene.cluster();
   const stuck = cluster.servers.find(({ isLeader }) => !isLeader);
   assert.ok(stuck !== undefined);
@@ -18,7 +18,7 @@ test("watch: leaves a member that answers but has stopped applying", async (scen
 });
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  test(`watch: an idle one survives a compaction and a restart of ${hosts.length}`, async (scene) => {
+  test(`watch: an idle watch survives a compaction and a restart of a ${hosts.length}-node cluster`, async (scene) => {
     const cluster = await scene.cluster({ hosts });
     const watch = scene.program("app", { endpoints: cluster.endpoints }).client.watch("idle");
     await scene.until(watch.opened);
@@ -36,7 +36,7 @@ for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
   });
 }
 
-test("watch: returns to its node after a restart, if it can reach no other", async (scene) => {
+test("watch: reconnects to its restarted node if no other node is reachable", async (scene) => {
   const cluster = await scene.cluster();
   const near = cluster.servers.find(({ isLeader }) => !isLeader);
   assert.ok(near !== undefined);
@@ -54,7 +54,7 @@ test("watch: returns to its node after a restart, if it can reach no other", asy
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
 
-test("watch: returns to its node if the only other one has no leader", async (scene) => {
+test("watch: reconnects to its restarted node if the only other reachable node has no leader", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1", "n2", "n3", "n4", "n5"] });
   const [near, isolated] = cluster.servers.filter(({ isLeader }) => !isLeader);
   assert.ok(near !== undefined && isolated !== undefined);
@@ -72,7 +72,7 @@ test("watch: returns to its node if the only other one has no leader", async (sc
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
 
-test("watch: those on the same keys share a node, which sends each value once", async (scene) => {
+test("watch: a client's watches on the same keys share a node, which sends each value once", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   await scene.until(client.put("connected", ""));

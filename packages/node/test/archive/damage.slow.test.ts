@@ -78,7 +78,7 @@ async function checkOutcome(
   return false;
 }
 
-test("archive: whatever happens to an object, the result is exact or the part is named", async () => {
+test("archive: after damage to any object, a restore is either exact or names the damaged object", async () => {
   const outcomes = new Set<string>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new SeededRandom(`damage ${seed}`);

@@ -64,7 +64,7 @@ async function refusal(archive: MemoryArchive, goal = {}) {
   return result.kind === "restored" ? assert.fail("it was restored") : result;
 }
 
-test("archive: a restore stops between the writes of one entry", async () => {
+test("archive: a restore can stop at a revision between two writes of the same log entry", async () => {
   const changes = ["a", "b", "c"].map((key) => Object.assign(put(key), NO_ENVELOPE));
   const archive = new Live().apply({ kind: "changes", changes }).archive();
   const shorter = new Live().apply({ kind: "changes", changes: changes.slice(0, 2) });
@@ -74,7 +74,7 @@ test("archive: a restore stops between the writes of one entry", async () => {
   );
 });
 
-test("archive: a restore stops between expiring leases, and a backup may be from there", async () => {
+test("archive: a restore or a full backup can fall between two lease expiries of the same log entry", async () => {
   const live = new Live();
   for (const leaseId of ["1", "2", "3"]) {
     live.apply({ kind: "leaseGrant", leaseId, ttlMs: 5000 });
@@ -96,7 +96,7 @@ test("archive: a restore stops between expiring leases, and a backup may be from
   assert.equal((await archive.restore()).store.stateHash(), live.store.stateHash());
 });
 
-test("archive: a time includes the entries until then, however late they were archived", async () => {
+test("archive: a restore by time includes all entries proposed by that time, however late they were archived", async () => {
   const live = new Live();
   for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   const archive = live.archive({ segmentEntries: 5 });
@@ -110,7 +110,7 @@ test("archive: a time includes the entries until then, however late they were ar
   }
 });
 
-test("archive: without recorded times, a segment's time decides, and that is said", async () => {
+test("archive: without entry timestamps, a restore by time uses segment timestamps and is marked approximate", async () => {
   const archive = new Live(7).puts(5).archive();
   const { header, isApproximate } = await archive.restore({ timeMs: timeAt(5) });
   assert.deepEqual([header.index, isApproximate], [4, true]);
@@ -120,7 +120,7 @@ test("archive: without recorded times, a segment's time decides, and that is sai
   }
 });
 
-test("archive: users are those of the revision, and are known until their last change", async () => {
+test("archive: a restore has the users as of the restore point, and records the time of their last change", async () => {
   const live = new Live().puts(1);
   live
     .apply({
@@ -147,7 +147,7 @@ test("archive: users are those of the revision, and are known until their last c
   assert.deepEqual(await users({}), [0, timeAt(5)]);
 });
 
-test("archive: a point has the same bytes after the archive has grown", async () => {
+test("archive: restoring the same revision gives identical bytes after the archive has grown", async () => {
   const live = new Live().puts(6);
   const archive = live.archive();
   const goals = [{ revision: 3 }, { revision: 6 }];
@@ -159,7 +159,7 @@ test("archive: a point has the same bytes after the archive has grown", async ()
   }
 });
 
-test("archive: a gap ends one span, and is no damage once a full backup follows it", async () => {
+test("archive: a log gap splits the restorable range, and does not count as damage once a full backup follows", async () => {
   const live = new Live().puts(8);
   const gap = [5, 8] as const;
   const open = live.archive({ gap });
@@ -200,7 +200,7 @@ test("archive: a check reads the backup that replaced a damaged one at the same 
   );
 });
 
-test("archive: a replay that differs from the leader's hash names the last confirmed point", async () => {
+test("archive: a restore whose state hash differs from the leader's fails and names the last verified revision", async () => {
   const live = new Live();
   for (let round = 0; round < 4; round++) {
     live.puts(1).apply({ kind: "maintain", compactRevision: 0, check: live.store.lastCheck });
@@ -242,7 +242,7 @@ test("archive: a restore and a check go on while the archiver writes and deletes
   }
 });
 
-test("archive: the segments of a paused writer that woke change nothing", async () => {
+test("archive: stale segments from a paused and resumed archiver do not affect a restore", async () => {
   const live = new Live().puts(9).full().puts(6);
   const archive = live.archive();
   const [first = "", , third = "", , , , seventh = ""] = archive.names(/seg$/u);
@@ -261,7 +261,7 @@ test("archive: the segments of a paused writer that woke change nothing", async 
   await archive.checkRevision(live.recording, 8);
 });
 
-test("archive: a restore reads only the parts between its backup and its goal", async () => {
+test("archive: a restore reads only the segments between the full backup and the target revision", async () => {
   const live = new Live().puts(100).full().puts(100);
   const archive = live.archive({ segmentEntries: 1 });
   let reads = 0;
@@ -270,7 +270,7 @@ test("archive: a restore reads only the parts between its backup and its goal", 
   assert.ok(reads < 70, `${reads} reads`);
 });
 
-test("archive: later lineages are followed, replaced and stayed above; others are never guessed", async () => {
+test("archive: a restore follows a cluster to its successor lineage, and fails if the lineage is ambiguous", async () => {
   const archive = new Live().puts(3).archive();
   const second = new Live(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
   second.recording.fulls.clear();
@@ -313,7 +313,7 @@ function lose(archive: MemoryArchive, pattern: RegExp): MemoryArchive {
   return archive;
 }
 
-test("archive: foreign objects are ignored at every level", async () => {
+test("archive: unrelated objects are ignored at every folder depth", async () => {
   const archive = stamped(2, 3);
   const expected = await checkArchive(archive);
   const copies = archive.names(/\.(?:snap|seg)$/u).map((name) => `${name}.bak`);
@@ -323,7 +323,7 @@ test("archive: foreign objects are ignored at every level", async () => {
   assert.deepEqual(await checkArchive(archive), expected);
 });
 
-test("archive: a segment with a valid checksum is refused if it is newer, or lacks entries", async () => {
+test("archive: a segment with a valid checksum is rejected if it has a newer format or lacks entries", async () => {
   const archive = stamped(2, 3);
   const name = archive.names(/seg$/u)[2] ?? "";
   const bytes = Buffer.from(archive.objects.get(name) ?? []);
@@ -338,14 +338,14 @@ test("archive: a segment with a valid checksum is refused if it is newer, or lac
   assert.match(JSON.stringify(await refusal(archive)), /a newer version.*"revision":1/u);
 });
 
-test("archive: an outage of the target is not mistaken for damage", async () => {
+test("archive: an outage of the archive storage is not reported as corruption", async () => {
   for (const archive of [stamped(2), lose(stamped(2), /head$/u)]) {
     archive.onRead = (name) => assert.ok(!name.endsWith(".snap"), "outage");
     await assert.rejects(checkArchive(archive), /outage/u);
   }
 });
 
-test("archive: a lineage without a full backup is reported, unless retention is just deleting it", async () => {
+test("archive: a check reports a missing full backup, unless retention is deleting that lineage", async () => {
   const bare = lose(stamped(2), /snap$/u);
   assert.match(JSON.stringify(await checkArchive(bare)), /"spans":\[\].*no full backup/u);
   assert.match(JSON.stringify(await refusal(bare, { revision: 1 })), /"outside".*"span":null/u);
@@ -354,13 +354,13 @@ test("archive: a lineage without a full backup is reported, unless retention is 
   assert.deepEqual(await checkArchive(expiring), []);
 });
 
-test("archive: a restore by time warns if the head is missing", async () => {
+test("archive: a restore by time warns if the archive's head object is missing", async () => {
   const { header, bypassed } = await lose(stamped(2, 3), /head$/u).restore({ timeMs: timeAt(2) });
   assert.equal(header.revision, 1);
   assert.match(bypassed[0]?.what ?? "", /it is missing.*may lack changes/u);
 });
 
-test("archive: if a clock went back, only revisions that can be replayed are offered", async () => {
+test("archive: if the clock went backwards, a restore by time fails and suggests only restorable revisions", async () => {
   for (const [lost, revisions] of [
     [/^$/u, [1, 4]],
     [/\/0+4-.*seg$/u, [1]],
@@ -371,14 +371,14 @@ test("archive: if a clock went back, only revisions that can be replayed are off
   }
 });
 
-test("archive: entries that two writers have stored do not look like a clock that went back", async () => {
+test("archive: entries stored twice by two archivers are not mistaken for a clock that went backwards", async () => {
   const live = new Live();
   for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   const archive = live.archive({ segmentEntries: 1 }, live.archive({ segmentEntries: 5 }));
   assert.equal((await archive.restore({ timeMs: timeAt(3) })).header.revision, 2);
 });
 
-test("archive: the log yields nothing after a damaged segment", async () => {
+test("archive: reading the log stops at a damaged segment", async () => {
   const archive = stamped(2, 3);
   const names = archive.names(/seg$/u);
   archive.objects.set(names[1] ?? "", Buffer.from("cut"));
@@ -388,7 +388,7 @@ test("archive: the log yields nothing after a damaged segment", async () => {
   assert.deepEqual(read, names.slice(0, 2));
 });
 
-test("archive: a store of the first release, which has no history, is restored by time", async () => {
+test("archive: a store in the first release's format, without key history, can be restored by time", async () => {
   const { header, isApproximate } = await new Live(1)
     .puts(5)
     .archive()

@@ -40,7 +40,7 @@ function wait(account: Account, use: Use, bytes: number) {
   return result;
 }
 
-test("one user cannot take the budget, however many connections it opens", () => {
+test("a single user cannot exhaust the memory budget by opening many connections", () => {
   const { budget, open, fill, evicted } = setUp();
   fill("hog", "replies");
   assert.ok(budget.usedBytes <= 0.76 * budget.users.capacityBytes);
@@ -48,7 +48,7 @@ test("one user cannot take the budget, however many connections it opens", () =>
   assert.deepEqual(evicted, []);
 });
 
-test("a user's watches leave room for its own connections and requests", () => {
+test("a user's watches cannot use up the memory for that user's connections and requests", () => {
   const { open, fill } = setUp();
   fill("app", "watches");
   const next = open("app");
@@ -57,7 +57,7 @@ test("a user's watches leave room for its own connections and requests", () => {
   assert.ok(next.hasRoom("requests", 2 * MIB));
 });
 
-test("renewals, deletes, small requests and administrators pass a full budget", () => {
+test("lease renewals, deletes, small requests and administrators are admitted when the memory budget is full", () => {
   const { open, fill, evicted } = setUp();
   const [hog] = ["a", "b", "c", "d", "e", "f"].flatMap((name) => fill(name, "pending"));
   assert.ok(hog !== undefined && !hog.hasRoom("requests", KIB));
@@ -68,7 +68,7 @@ test("renewals, deletes, small requests and administrators pass a full budget", 
   assert.deepEqual(evicted, []);
 });
 
-test("strangers and users take nothing from each other", () => {
+test("unauthenticated clients and logged-in users have separate memory budgets", () => {
   const { budget, open, fill } = setUp();
   for (const host of ["h1", "h2", "h3", "h4"]) fill(host, "pending", "stranger");
   assert.ok(budget.usedBytes <= 8 * MIB);
@@ -90,7 +90,7 @@ test("freed memory goes to the user that holds the least", () => {
   assert.match(first.outcome?.message ?? "", /memory budget of 48 MiB has no room/u);
 });
 
-test("a small user gets room at the cost of the largest one", () => {
+test("a full memory budget evicts a connection of the heaviest user to admit a light user", () => {
   const { clock, open, fill, evicted } = setUp();
   for (const name of ["a", "b", "c", "d", "e", "f"]) fill(name, "watches");
   const small = wait(open("small"), "requests", 2 * MIB);
@@ -99,7 +99,7 @@ test("a small user gets room at the cost of the largest one", () => {
   assert.deepEqual([small.outcome, evicted], [null, ["a"]]);
 });
 
-test("a small user is not refused, even while others' deletes have taken the reserve", () => {
+test("a user with low memory use is admitted even when other users' deletes have exhausted the reserve", () => {
   const { clock, open, fill, evicted } = setUp();
   const app = open("app");
   app.charge("replies", 500 * KIB);
@@ -115,7 +115,7 @@ test("a small user is not refused, even while others' deletes have taken the res
   assert.deepEqual(evicted, ["a"]);
 });
 
-test("a user's stalled connection makes room for its others, and a slow one does not", () => {
+test("a stalled connection is evicted when its user needs memory, but a slow connection is not", () => {
   for (const isReading of [true, false]) {
     const { clock, open, fill, evicted } = setUp();
     const readers = fill("app", "replies");
@@ -129,7 +129,7 @@ test("a user's stalled connection makes room for its others, and a slow one does
   }
 });
 
-test("a request that can never fit is refused at once", () => {
+test("a request that can never fit in the memory budget is rejected immediately", () => {
   const { clock, open } = setUp();
   const account = open("app");
   const huge = wait(account, "replies", account.largestBytes + 1);
@@ -138,7 +138,7 @@ test("a request that can never fit is refused at once", () => {
   assert.ok(wait(account, "replies", account.largestBytes).reservation.isGranted);
 });
 
-test("an accepted write stays charged after its client has gone", () => {
+test("an accepted write still counts against the memory budget after its client disconnects", () => {
   const { budget, open } = setUp();
   const account = open("app");
   account.charge("pending", MIB);
@@ -150,7 +150,7 @@ test("an accepted write stays charged after its client has gone", () => {
   assert.deepEqual([budget.usedBytes, budget.users.users.size], [0, 0]);
 });
 
-test("under generated use the budget holds, every waiter gets one reply, and nothing leaks", () => {
+test("under a random workload the memory budget is not exceeded, every waiter gets one reply, and nothing leaks", () => {
   for (let seed = 1; seed <= 60; seed++) {
     const random = new SeededRandom(`budget ${seed}`);
     const pick = <T>(from: readonly T[]): T => from[random.below(Math.max(1, from.length))] as T;

@@ -19,20 +19,20 @@ function setUp() {
   return { connect, closed };
 }
 
-test("PortClients: the user with the most connections gives way, until the shares are even", () => {
+test("PortClients: at the connection limit, the user with the most connections is evicted until shares are equal", () => {
   const { connect, closed } = setUp();
   assert.deepEqual([connect("hog", 20), connect("other", 20), connect("hog", 20)], [10, 5, 0]);
   assert.deepEqual(closed, ["hog 10", "hog 9", "hog 8", "hog 7", "hog 6"]);
 });
 
-test("PortClients: an administrator gets in even if every user has one connection", () => {
+test("PortClients: an administrator is admitted at the connection limit, even if each user has only one connection", () => {
   const { connect, closed } = setUp();
   for (let at = 0; at < 10; at++) connect(`u${at}`, 1);
   assert.deepEqual([connect("late", 1), connect("root", 1, "privileged")], [0, 1]);
   assert.deepEqual(closed, ["u0 1"]);
 });
 
-test("PortClients: a few strangers may log in on a full port, and never displace a user", () => {
+test("PortClients: at the connection limit, a few unauthenticated clients may connect, but never evict a user", () => {
   const { connect, closed } = setUp();
   connect("hog", 10);
   connect("stranger", 10, "stranger");

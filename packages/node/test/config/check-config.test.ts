@@ -60,7 +60,7 @@ test("--check-config: prints every setting with its source, and creates nothing"
   assert.deepEqual(readdirSync(dirname(file)).toSorted(), ["cluster.key", "quorate.json"]);
 });
 
-test("--check-config: refuses a key that is foreign, cut short or missing", async (t) => {
+test("--check-config: rejects a cluster key that is truncated, missing or from another cluster", async (t) => {
   const file = writeConfiguration(t);
   const key = join(dirname(file), "cluster.key");
   const foreign = await check(file, "--cluster-id", "other");
@@ -75,7 +75,7 @@ test("--check-config: refuses a key that is foreign, cut short or missing", asyn
   assert.doesNotMatch(missing.stdout, /is valid/u);
 });
 
-test("--check-config: on a machine that is not listed, it needs the node's name", async (t) => {
+test("--check-config: requires --name on a machine that is not in initial-cluster", async (t) => {
   const file = writeConfiguration(t, { "initial-cluster": { "far-away": "240.0.0.2:7001" } });
   const unnamed = await check(file);
   assert.equal(unnamed.exitCode, 2);
@@ -83,7 +83,7 @@ test("--check-config: on a machine that is not listed, it needs the node's name"
   assert.equal((await check(file, "--name", "far-away")).exitCode, 0);
 });
 
-test("--check-config: finds faults in an application's module without running any of it", async (t) => {
+test("--check-config: finds errors in an application module without executing the module", async (t) => {
   const file = writeConfiguration(t);
   const mark = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(`${file}.ran`)}, "");`;
   for (const [name, source, expected] of [

@@ -33,7 +33,7 @@ function errorOf(environment: Environment, ...args: string[]): ConfigError {
   return assert.fail("no fault was found");
 }
 
-test("variables: every setting has one", () => {
+test("environment: every setting has an environment variable", () => {
   const keys = [...Object.keys(SETTINGS), "config"];
   const { settings, faults } = readEnvironment(
     Object.fromEntries(keys.map((key) => [variableOf(key), "x"])),
@@ -41,14 +41,14 @@ test("variables: every setting has one", () => {
   assert.deepEqual([Object.keys(settings), faults], [keys, []]);
 });
 
-test("variables: the hold has a name that earlier releases ignore, and no other", () => {
+test("environment: hold-upgrades is read only from QUORATE_HOLD_UPGRADES, which earlier releases ignore", () => {
   assert.equal(configOf({ ...VALID, QUORATE_HOLD_UPGRADES: "true" }).holdUpgrades, true);
   assert.equal(configOf(VALID).holdUpgrades, undefined);
   const { message } = errorOf({ ...VALID, QUORATED_HOLD_UPGRADES: "true" });
   assert.match(message, /write QUORATE_HOLD_UPGRADES/u);
 });
 
-test("variables: flags override them, and they override the file", (t) => {
+test("environment: flags override variables, and variables override the config file", (t) => {
   const file = join(temporaryFolder(t), "quorate.json");
   const inFile = { "tick-ms": 1, "heartbeat-ms": 20, "log-level": "warn", "lease-reads": true };
   writeFileSync(file, JSON.stringify(inFile));
@@ -69,7 +69,7 @@ test("variables: flags override them, and they override the file", (t) => {
   assert.equal(configOf(otherFile, "--config", file).logLevel, "warn");
 });
 
-test("variables: a switch is true, false, 1 or 0, and nothing else", () => {
+test("environment: a boolean variable accepts only true, false, 1 or 0", () => {
   const allowsFaults = (text: string): boolean =>
     configOf({ ...VALID, QUORATED_ALLOW_FAULTS: text }).allowFaults;
   assert.deepEqual(["true", "TRUE", "1", "false", "0"].map(allowsFaults), [
@@ -82,7 +82,7 @@ test("variables: a switch is true, false, 1 or 0, and nothing else", () => {
   assert.match(errorOf({ ...VALID, QUORATED_SECURE: "yes" }).message, /^QUORATED_SECURE: "yes"/u);
 });
 
-test("variables: an error names the variable, unless a flag has the wrong value", () => {
+test("environment: an error names the variable or the flag that supplied the invalid value", () => {
   const wrong = { ...VALID, QUORATED_TICK_MS: "x", QUORATED_LISTEN: "10.0.0.1:1" };
   const { faults } = errorOf({ ...wrong, QUORATED_CONFIG: "/nonexistent" }, "--listen", "x");
   assert.deepEqual(
@@ -91,7 +91,7 @@ test("variables: an error names the variable, unless a flag has the wrong value"
   );
 });
 
-test("variables: an unknown one is refused with the right spelling", () => {
+test("environment: a misspelled variable is rejected, and the error suggests the correct name", () => {
   for (const [wrong, right] of Object.entries({
     QUORATED_DATADIR: "QUORATED_DATA_DIR",
     QUORATED_data_dir: "QUORATED_DATA_DIR",
@@ -106,7 +106,7 @@ test("variables: an unknown one is refused with the right spelling", () => {
   assert.equal(errorOf({ ...VALID, QUORATED_PORT: "7001" }).faults[0]?.key, "QUORATED_PORT");
 });
 
-test("variables: those that Kubernetes sets for a service are ignored", () => {
+test("environment: the service variables that Kubernetes injects are ignored", () => {
   const links = ["QUORATED", "QUORATED_PEERS"].flatMap((service) =>
     ["SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_CLIENT_API", "PORT", "PORT_7001_TCP"]
       .concat("PORT_7001_TCP_PROTO", "PORT_7001_TCP_PORT", "PORT_7001_TCP_ADDR")
@@ -117,7 +117,7 @@ test("variables: those that Kubernetes sets for a service are ignored", () => {
   assert.equal(errorOf({ ...inPod, QUORATED_SECRUE: "1" }).faults.length, 1);
 });
 
-test("variables: a secret in the wrong place is not repeated", () => {
+test("environment: a secret put in the wrong variable is not echoed in the error", () => {
   const pem = "-----BEGIN PRIVATE KEY-----\nhidden\n-----END PRIVATE KEY-----";
   const error = errorOf({ ...VALID, QUORATED_CLUSTER_KEY: pem, QUORATED_PASSWORD: "hidden" });
   assert.equal(error.faults.length, 2);

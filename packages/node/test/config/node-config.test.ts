@@ -62,7 +62,7 @@ test("NodeConfig: fills in the documented defaults", () => {
   });
 });
 
-test("NodeConfig: reports every fault at once, each with a remedy", () => {
+test("NodeConfig: reports all invalid settings together, each with a suggested fix", () => {
   const flags = {
     name: "-n1",
     listen: "7001",
@@ -101,17 +101,17 @@ test("NodeConfig: an election timeout below three heartbeats is refused (Raft §
   parseNodeConfig({ ...flags, "election-timeout-ms": "150" }, {});
 });
 
-test("NodeConfig: intervals are whole numbers of ticks", () => {
+test("NodeConfig: an interval that is not a multiple of tick-ms is rejected", () => {
   const error = faultsOf(() => parseNodeConfig({ ...VALID, "tick-ms": "20" }, {}));
   assert.match(error.faults[0]?.problem ?? "", /50 ms is not a multiple of tick-ms \(20 ms\)/u);
 });
 
-test("NodeConfig: the initial cluster names this node", () => {
+test("NodeConfig: initial-cluster must include this node", () => {
   const error = faultsOf(() => parseNodeConfig({ ...VALID, name: "n9" }, {}));
   assert.match(error.faults[0]?.remedy ?? "", /n9=host:port.*n1, n2/u);
 });
 
-test("NodeConfig: a node is bootstrapped with the first members or joins later, not both", () => {
+test("NodeConfig: bootstrap and join are mutually exclusive", () => {
   const error = faultsOf(() => parseNodeConfig({ ...VALID, bootstrap: true, join: true }, {}));
   assert.deepEqual(
     error.faults.map((fault) => fault.key),
@@ -151,7 +151,7 @@ test("command line: flags win over the file, and both are checked together", () 
   }
 });
 
-test("command line: a file that cannot be read or is no object is a fault beside the others", () => {
+test("command line: an unreadable config file is reported together with the other errors", () => {
   const args = ["--config", "/nonexistent/n1.json", "--listen", "7001", "stray"];
   const error = faultsOf(() => readCommandLine(args));
   assert.deepEqual(
@@ -161,18 +161,18 @@ test("command line: a file that cannot be read or is no object is a fault beside
   );
 });
 
-test("command line: a flag without its value is a fault, not a value", () => {
+test("command line: a flag without a value is an error and does not consume the next flag", () => {
   const error = faultsOf(() => readCommandLine(["--name", "--data-dir", "/tmp/x"]));
   assert.ok(error.faults.some((fault) => fault.key === "name"));
 });
 
-test("help: names every setting and its examples", () => {
+test("help: lists every setting and fits in 80 columns", () => {
   assert.equal(readCommandLine(["--help", "--nonsense"]).kind, "help");
   for (const key of Object.keys(SETTINGS)) assert.ok(helpText().includes(`--${key}`), key);
   for (const line of helpText().split("\n")) assert.ok(line.length <= 80, line);
 });
 
-test("NodeConfig: a file is read as editors save it", (t) => {
+test("NodeConfig: a config file may use a BOM, UTF-16, CRLF or a trailing comma", (t) => {
   const folder = temporaryFolder(t);
   const path = join(folder, "node.json");
   const clean = JSON.stringify({ ...VALID, "log-file": "a,}b\\\\" }, null, 2);
@@ -199,7 +199,7 @@ test("NodeConfig: a file is read as editors save it", (t) => {
   }
 });
 
-test("NodeConfig: settings are read as people type them", () => {
+test("NodeConfig: values may contain stray whitespace, digit separators or full-width digits", () => {
   const config = parseNodeConfig({
     ...VALID,
     name: "n2\r",
@@ -220,7 +220,7 @@ test("NodeConfig: settings are read as people type them", () => {
   );
 });
 
-test("NodeConfig: a program's own is checked in every field before a folder is touched", async () => {
+test("NodeConfig: every field of a config built in code is validated before the server starts", async () => {
   const config = parseNodeConfig(VALID);
   checkNodeConfig(config);
   const wrong = Object.keys(config).map((key) => [key, { ...config, [key]: () => 1 }] as const);
@@ -246,7 +246,7 @@ test("NodeConfig: a program's own is checked in every field before a folder is t
   }
 });
 
-test("NodeConfig: ~ is the home directory, unless an earlier release took it for a name", (t) => {
+test("NodeConfig: ~ expands to the home directory, unless an earlier release created a folder named ~", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-tilde-"));
   const before = process.cwd();
   process.chdir(folder);
@@ -266,12 +266,12 @@ test("NodeConfig: ~ is the home directory, unless an earlier release took it for
   assert.equal(dataDirectory, resolve("./~/data"));
 });
 
-test("NodeConfig: a setting in another spelling is refused with its own", () => {
+test("NodeConfig: a misnamed setting is rejected, and the error suggests the correct name", () => {
   const { message } = faultsOf(() => parseNodeConfig({ ...VALID, heartbeatInterval: 50 }));
   assert.equal(message, "heartbeatInterval: is not a known setting; write heartbeat-ms");
 });
 
-test("NodeConfig: slow lengthens only the intervals that are not set", () => {
+test("NodeConfig: --slow lengthens only the intervals that are not set explicitly", () => {
   const config = parseNodeConfig({ ...VALID, slow: true }, { "election-timeout-ms": 9000 });
   assert.deepEqual([config.heartbeatIntervalMs, config.electionTimeoutMs], [2000, 9000]);
 });

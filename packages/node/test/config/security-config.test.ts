@@ -9,11 +9,11 @@ import { checkNodeConfig, parseNodeConfig } from "../../src/config/node-config.t
 
 const BASE = { name: "n1", "data-dir": "d", "cluster-id": "prod", "initial-cluster": "n1=a:1" };
 
-test("TLS settings: a node without them has no security configuration", () => {
+test("TLS settings: a node without TLS settings has no security configuration", () => {
   assert.equal("security" in parseNodeConfig({ ...BASE, secure: false }), false);
 });
 
-test("TLS settings: paths in a file are relative to the file, and those of flags to the process", (t) => {
+test("TLS settings: config file paths are relative to the file, and flag paths to the working directory", (t) => {
   const folder = temporaryFolder(t);
   const file = join(folder, "quorate.json");
   writeFileSync(file, JSON.stringify({ "tls-cert": "n1.crt", "tls-ca": "/ca.crt", secure: true }));
@@ -39,7 +39,7 @@ test("TLS settings: a combination that would be ignored, or fall back to plainte
   assert.throws(() => checkNodeConfig(built), { message: /^security: /u });
 });
 
-test("TLS settings: a key that is given in place of its path is not repeated", () => {
+test("TLS settings: a private key given instead of a path is not echoed in the error", () => {
   const text = "-----BEGIN PRIVATE KEY-----\nsecret\n-----END PRIVATE KEY-----\n";
   for (const key of [text, Buffer.from(text)]) {
     assert.throws(() => parseNodeConfig({ ...BASE, "cluster-key": key }), {

@@ -32,17 +32,20 @@ export interface SnapshotPlace {
  */
 export function snapshotStoreContract(name: string, makePlace: () => SnapshotPlace): void {
   const claim = claimsOf(name, makePlace);
-  void describe(`${name} keeps the contract of SnapshotStore (Raft §7)`, () => {
+  void describe(`${name} satisfies the SnapshotStore contract (Raft §7)`, () => {
     claim("has no snapshot at first", hasNone);
-    claim("counts a file from the switch on, and keeps it", countsFromSwitch);
-    claim("removes what was never switched to", forgetsUnswitched);
+    claim(
+      "a written snapshot becomes current only when the storage switches to it, and survives reopening",
+      countsFromSwitch,
+    );
+    claim("reopening discards snapshots that never became current", forgetsUnswitched);
     claim("keeps a replaced snapshot readable until it is closed", keepsReadable);
-    claim("takes in what another store sends, in pieces", receives);
-    claim("resumes what it received of the same bytes, also after a restart", resumes);
-    claim("starts anew for other bytes", startsAnew);
-    claim("finds that what it received is not what was sent", findsUnsound);
-    claim("takes in nothing beyond the announced length", refusesTooLong);
-    claim("gives up what is aborted", aborts);
+    claim("receives a snapshot from another store in chunks", receives);
+    claim("resumes a partial transfer of the same snapshot, even after a restart", resumes);
+    claim("discards a partial transfer when a different snapshot arrives", startsAnew);
+    claim("rejects a received snapshot that is corrupt or truncated", findsUnsound);
+    claim("rejects a received snapshot that exceeds its announced length", refusesTooLong);
+    claim("discards an aborted snapshot write", aborts);
   });
 }
 

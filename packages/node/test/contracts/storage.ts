@@ -32,20 +32,26 @@ export interface StoragePlace {
  */
 export function storageContract(name: string, makePlace: () => StoragePlace): void {
   const claim = claimsOf(name, makePlace);
-  void describe(`${name} keeps the contract of Storage`, () => {
+  void describe(`${name} satisfies the Storage contract`, () => {
     claim("begins with an empty log in term 0", beginsEmpty);
-    claim("finds state and entries again when it is reopened (Figure 2)", findsAgain);
-    claim("leaves alone what a batch does not name", leavesAlone);
-    claim("replaces the log from the first entry of a batch on (§5.3)", replacesSuffix);
+    claim("recovers the hard state and the entries when reopened (Figure 2)", findsAgain);
+    claim("a batch without a hard state leaves the stored hard state unchanged", leavesAlone);
+    claim("a batch that overlaps the log replaces the log's suffix (§5.3)", replacesSuffix);
     claim("calls done once for each batch, in order, and not before persist returns", callsDone);
     claim("calls done for a batch that changes nothing", callsDoneForNothing);
     claim("keeps large batches and large entries whole", keepsLargeBatches);
-    claim("keeps the bytes an entry had when it was handed over", keepsViews);
+    claim(
+      "stores entries that are views into a shared buffer, without detaching the buffer",
+      keepsViews,
+    );
     claim("makes earlier batches durable before it is closed", flushesOnClose);
-    claim("begins the log after a snapshot, and keeps what follows it (§7)", switchesKeepingLog);
-    claim("drops the log that a snapshot takes the place of (§7)", switchesDroppingLog);
-    claim("stores entries in the batch that drops the log before them", switchesWithEntries);
-    claim("takes no fewer bytes for more entries", reportsSize);
+    claim("compacting to a snapshot keeps the later log entries (§7)", switchesKeepingLog);
+    claim("installing a snapshot discards a conflicting log (§7)", switchesDroppingLog);
+    claim(
+      "a single batch can install a snapshot, discard the log and append new entries",
+      switchesWithEntries,
+    );
+    claim("sizeBytes() grows by at least the size of the appended entries", reportsSize);
   });
 }
 

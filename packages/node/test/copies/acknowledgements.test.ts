@@ -33,7 +33,7 @@ function restarted(view: Partial<RaftView>, rows = new Map<string, PeerStart>())
   return testNode({ identity, rows, view: () => viewOf(view) }).participation;
 }
 
-test("acknowledgements: a vote must be kept until its term is over", () => {
+test("rollback detection: a peer that forgets its vote is detected, unless the peer is in a later term", () => {
   const granted = { type: "RequestVoteReply", term: 3, voteGranted: true } as const;
   assert.match(lossAfter([granted], {}), /its vote for n1 in term 3/u);
   assert.match(lossAfter([granted], { term: 2 }), /had reached term 3/u);
@@ -43,7 +43,7 @@ test("acknowledgements: a vote must be kept until its term is over", () => {
   assert.match(lossAfter([requestVote("n2", 3)], {}), /its vote for n2/u);
 });
 
-test("acknowledgements: a later term may remove entries, unless they were committed", () => {
+test("rollback detection: a peer may lack acknowledged entries only in a later term, and only if uncommitted", () => {
   const replies = [10, 9].map((matchIndex) => appendReply({ term: 3, matchIndex }));
   assert.match(lossAfter(replies, { lastIndex: 9 }), /entry 10, and its log ends at 9/u);
   assert.equal(lossAfter(replies, { lastIndex: 10 }), "nothing");
@@ -55,7 +55,7 @@ test("acknowledgements: a later term may remove entries, unless they were commit
   assert.match(lossAfter([installed], { term: 4, lastIndex: 19 }), /entry 20/u);
 });
 
-test("acknowledgements: what a crash may lose does not count", () => {
+test("rollback detection: losing state that was never durable does not count as a rollback", () => {
   const preVote = { type: "PreVoteReply", term: 9, preVoteTerm: 10, voteGranted: true } as const;
   const chunk = installReply({ term: 9, lastIncludedIndex: 20, installed: false });
   assert.equal(lossAfter([preVote, chunk], {}), "nothing");
@@ -66,7 +66,7 @@ test("acknowledgements: what a crash may lose does not count", () => {
   assert.match(lossAfter(messages, { votedFor: "n2" }), /entry 1,/u);
 });
 
-test("participation: a process that was reverted with its memory excludes itself for good", () => {
+test("rollback detection: a node that is rolled back while running excludes itself permanently", () => {
   const rows = new Map<string, PeerStart>();
   const view = { currentTerm: 3, lastLogIndex: 5 };
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
@@ -78,14 +78,14 @@ test("participation: a process that was reverted with its memory excludes itself
   assert.match(restarted(view, rows).exclusion?.message ?? "", /acknowledged entry 6/u);
 });
 
-test("participation: a damaged log is left to its vote floor", () => {
+test("rollback detection: a node whose known log damage already restricts its votes is not excluded", () => {
   const node = restarted({ currentTerm: 3, lastLogIndex: 2, voteFloor: { index: 5, term: 3 } });
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
   node.checkReply(clientHello({ acknowledged }));
   assert.ok(node.isAllowed);
 });
 
-test("forks: both sides see one, at the same revision", () => {
+test("fork detection: two diverged nodes both detect the fork at the same revision", () => {
   const first = { number: 1, id: 11, revision: 0 };
   const second = { number: 2, id: 22, revision: 5 };
   const own = { epochs: [first, second], revision: 9 };

@@ -17,7 +17,7 @@ async function founded(t: TestContext, size: number): Promise<CopySite> {
 }
 
 // Rules: 36
-test("exclusion: a node that is reverted to when it was the only voter steps down for good", async (t) => {
+test("exclusion: a node whose disk is rolled back to when it was the only voter steps down permanently", async (t) => {
   const site = await founded(t, 1);
   const { leadingHost: first } = site;
   const image = first.data.copy();
@@ -50,7 +50,7 @@ test("exclusion: a node that is reverted to when it was the only voter steps dow
   await site.untilHealthy(others);
 });
 
-test("exclusion: the only good member reports no refusal, whether the copies run or not", async (t) => {
+test("exclusion: when both followers are rolled back, the intact member reports no exclusion or peer refusal", async (t) => {
   const site = await founded(t, 3);
   const { leadingHost: leader } = site;
   const images = site.peersOf(leader).map((host) => ({ host, image: host.data.copy() }));
@@ -71,7 +71,7 @@ test("exclusion: the only good member reports no refusal, whether the copies run
   assert.deepEqual(refusals(), [null, null, null]);
 });
 
-test("forks: a restarted node's first hello shows all that it had committed", async (t) => {
+test("fork detection: a restarted node's first handshake reports its last committed revision", async (t) => {
   const site = await founded(t, 3);
   const { leadingHost: leader } = site;
   for (const follower of site.peersOf(leader)) {

@@ -90,7 +90,7 @@ const EXPIRY = entriesOf(
   6500,
 );
 
-test("RaftDriver: small entries that scan much are applied over many iterations, and reads wait for them", () => {
+test("RaftDriver: entries with large scans are applied over many loop iterations, and reads wait for them", () => {
   const bench = new Bench(["n1"]);
   const { driver, machine } = bench;
   bench.leadAlone();
@@ -146,7 +146,7 @@ test("RaftDriver: a follower that applies slowly holds a bounded log, delays no 
   assert.equal(leader.view().currentTerm, currentTerm);
 });
 
-test("EntryApplier: a snapshot replaces the backlog", () => {
+test("EntryApplier: installing a snapshot discards the backlog of unapplied entries", () => {
   const machine = new KvStateMachine();
   const applier = applierOf(machine);
   applier.applyTurn(entriesOf([UPGRADE, ...loading(), ...times(20, () => SCAN)]), null);
@@ -155,7 +155,7 @@ test("EntryApplier: a snapshot replaces the backlog", () => {
   assert.ok(!applier.hasBacklog);
 });
 
-test("EntryApplier: leases that expire together end in parts, with the same revisions and hashes", () => {
+test("EntryApplier: a mass lease expiry applied in steps gives the same revisions and hash as in one step", () => {
   const [whole, parts] = [new KvStateMachine(), new KvStateMachine()];
   for (const entry of LEASED) whole.apply(entry);
   const hashBefore = whole.stateHash();
@@ -186,7 +186,7 @@ test("EntryApplier: leases that expire together end in parts, with the same revi
   );
 });
 
-test("EntryApplier: the history that a large entry must free is freed before the next, in parts", () => {
+test("EntryApplier: history cleanup left by a large entry runs in steps before the next entry is applied", () => {
   const machine = new KvStateMachine();
   const applier = applierOf(machine);
   const before = entriesOf([
@@ -204,7 +204,7 @@ test("EntryApplier: the history that a large entry must free is freed before the
   assert.ok(!machine.isSweepBehind && turns.length > 1, turns.join());
 });
 
-test("an application's commands share a turn only while their time fits in it", () => {
+test("EntryApplier: slow application commands are spread over event loop turns by a time budget", () => {
   const turnsAt = (costMs: number): number => {
     let nowMs = 0;
     const apply = (): Uint8Array => {

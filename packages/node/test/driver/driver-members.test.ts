@@ -14,7 +14,7 @@ function startThree(): { cluster: SnapshotCluster; leader: string } {
   return { cluster, leader: cluster.leader() };
 }
 
-test("RaftDriver: a change of members is answered when its entry is committed (§6)", () => {
+test("RaftDriver: a membership change is answered when its entry is committed (§6)", () => {
   const { cluster, leader } = startThree();
   cluster.write(1, 10);
   const others = cluster.ids.filter((id) => id !== leader);
@@ -36,7 +36,7 @@ test("RaftDriver: a change of members is answered when its entry is committed (�
   cluster.write(1, 10);
 });
 
-test("RaftDriver: a change is refused with its reason, or by a server that does not lead", () => {
+test("RaftDriver: a membership change is rejected if it is invalid or sent to a follower", () => {
   const { cluster, leader } = startThree();
   cluster.write(1, 10);
   const outcomes: ChangeOutcome[] = [];
@@ -53,7 +53,7 @@ test("RaftDriver: a change is refused with its reason, or by a server that does 
   ]);
 });
 
-test("RaftDriver: a change that another leader's entry displaces is not applied (§5.4.3)", () => {
+test("RaftDriver: a membership change that a new leader overwrites is not applied (§5.4.3)", () => {
   const { cluster, leader } = startThree();
   cluster.write(1, 10);
   cluster.isolated.add(leader);
@@ -71,7 +71,7 @@ test("RaftDriver: a change that another leader's entry displaces is not applied 
   assert.equal(outcomes[0]?.kind === "applied", false);
 });
 
-test("RaftDriver: lease reads need no message while the leader is heard (Diss. §6.4.1)", () => {
+test("RaftDriver: the leader serves lease reads locally only while in contact with a quorum (Diss. §6.4.1)", () => {
   const cluster = new SnapshotCluster(["n1", "n2", "n3"], { raft: { leaseReads: true } });
   for (const id of cluster.ids) cluster.start(id);
   const leader = cluster.leader();
@@ -90,7 +90,7 @@ test("RaftDriver: lease reads need no message while the leader is heard (Diss. �
 });
 
 // Rules: 48
-test("RaftDriver: without the setting there is no lease", () => {
+test("RaftDriver: the leader serves no lease reads unless leaseReads is enabled", () => {
   const { cluster, leader } = startThree();
   cluster.write(3, 10);
   cluster.runFor(100);

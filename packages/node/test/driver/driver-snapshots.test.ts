@@ -98,7 +98,7 @@ function pieces(cluster: SnapshotCluster): InstallSnapshot[] {
   );
 }
 
-test("snapshots: taken when enough of the log was applied, and the log goes (§7)", () => {
+test("snapshots: a node takes a snapshot and compacts its log once enough entries are applied (§7)", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 300 * KIB });
   const { driver } = cluster.start("n1");
   cluster.write(5, 50 * KIB);
@@ -115,7 +115,7 @@ test("snapshots: taken when enough of the log was applied, and the log goes (§7
   assert.deepEqual(cluster.told, [`n1: taken ${snapshotIndex}`]);
 });
 
-test("snapshots: writes go on while one is written, and are not in it", () => {
+test("snapshots: writes continue while a snapshot is being taken, and are not included in it", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 1024 * KIB });
   const { driver } = cluster.start("n1");
   cluster.write(25, 50 * KIB);
@@ -133,7 +133,7 @@ test("snapshots: writes go on while one is written, and are not in it", () => {
   assert.ok(machine.applied.every(({ index }) => index > takingIndex));
 });
 
-test("snapshots: the receiver of one finds the log after it, though the next is due (§7)", () => {
+test("snapshots: the leader delays compaction so that a snapshot's receiver can catch up from the log (§7)", () => {
   // One entry at a time, for longer than it takes to write a snapshot.
   const raft = { appendEntriesMaxBytes: 1, inFlightMaxMessages: 1 };
   const { cluster, leader, straggler } = withTransfer({ raft, bytesPerSecond: 4 * 1024 * KIB });
@@ -148,7 +148,7 @@ test("snapshots: the receiver of one finds the log after it, though the next is 
 });
 
 // Rules: 41
-test("snapshots: the log behind one waits until it arrived, not until it was sent (§7)", () => {
+test("snapshots: the leader keeps the entries after a snapshot until the follower acknowledges them (§7)", () => {
   const { cluster, leader, straggler } = withTransfer({ bytesPerSecond: 4 * 1024 * KIB });
   const { driver } = cluster.life(leader);
   const { snapshotIndex } = driver.view();
@@ -171,7 +171,7 @@ test("snapshots: the log behind one waits until it arrived, not until it was sen
   assert.deepEqual(told(cluster, "installed"), [`${straggler}: installed ${snapshotIndex}`]);
 });
 
-test("snapshots: a follower that restarts with one it was sent finds the log after it (§7)", () => {
+test("snapshots: a follower that restarts after installing a snapshot catches up from the log (§7)", () => {
   const { cluster, leader, straggler } = withTransfer({ bytesPerSecond: 4 * 1024 * KIB });
   loseEntriesTo(cluster, straggler);
   const { driver } = cluster.life(leader);
@@ -186,7 +186,7 @@ test("snapshots: a follower that restarts with one it was sent finds the log aft
   assert.equal(told(cluster, "sending").length, 1, cluster.told.join());
 });
 
-test("snapshots: three that need one get level, though more is written than a third of the rate (§7)", () => {
+test("snapshots: three lagging followers catch up although writes exceed a third of the snapshot send rate (§7)", () => {
   const { cluster, leader, stragglers } = withStragglers(3, BUSY);
   // Long enough for another to be read beside it.
   cluster.fileDelayUs = (id) => (id === leader ? 100_000 : 200);
@@ -194,14 +194,14 @@ test("snapshots: three that need one get level, though more is written than a th
   writeUntilLevel(cluster, stragglers);
 });
 
-test("snapshots: one that never gets the log behind its own does not keep the next from it", () => {
+test("snapshots: a follower that gets no entries after its snapshot does not block another follower's transfer", () => {
   const { cluster, stragglers } = withStragglers(2, BUSY);
   const [first, second] = inOrder(cluster, stragglers);
   loseEntriesTo(cluster, first);
   writeUntilLevel(cluster, [second]);
 });
 
-test("snapshots: the log behind one waits while its follower checks the file (§7)", () => {
+test("snapshots: the leader keeps its log while a follower verifies a received snapshot (§7)", () => {
   const { cluster, straggler } = withStraggler({ ...BUSY, bytesPerSecond: 8 * 1024 * KIB });
   const { driver } = cluster.start(straggler);
   cluster.fileDelayUs = (id) => {
@@ -213,7 +213,7 @@ test("snapshots: the log behind one waits while its follower checks the file (§
   assert.equal(told(cluster, "sending").length, 1, cluster.told.join());
 });
 
-test("snapshots: one that is being checked is installed, although the log has left it", () => {
+test("snapshots: a follower installs the snapshot it is verifying, even if the leader has since compacted further", () => {
   const { cluster, leader, straggler } = withStraggler(BUSY);
   const { driver } = cluster.start(straggler);
   const { snapshotIndex } = cluster.life(leader).driver.view();
@@ -236,7 +236,7 @@ test("snapshots: one that is being checked is installed, although the log has le
   assert.ok(cluster.told.includes(`${straggler}: installed ${snapshotIndex}`), cluster.told.join());
 });
 
-test("snapshots: one that is always damaged keeps nobody from getting level while all is written (§7)", () => {
+test("snapshots: under write load, a follower whose transfers are always corrupt does not starve another (§7)", () => {
   const { cluster, stragglers } = withStragglers(2, {
     ...BUSY,
     isSound: (_bytes, id) => id !== stragglers[0],
@@ -245,7 +245,7 @@ test("snapshots: one that is always damaged keeps nobody from getting level whil
   writeUntilLevel(cluster, [second]);
 });
 
-test("snapshots: what it takes to read one is no part of the rate", () => {
+test("snapshots: slow disk reads do not lower the send rate below the configured limit", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 1024 * KIB });
   cluster.fileDelayUs = (id) => (id === leader ? 100_000 : 200);
   cluster.start(straggler);
@@ -255,7 +255,7 @@ test("snapshots: what it takes to read one is no part of the rate", () => {
   assert.ok(bytes >= 1536 * KIB, `${bytes} bytes`);
 });
 
-test("snapshots: a follower that is sent one that was damaged on disk is sent the next", () => {
+test("snapshots: a follower that receives a corrupt snapshot file catches up from the leader's next snapshot", () => {
   let damaged: Uint8Array | null = null;
   const { cluster, leader, straggler } = withStraggler({
     snapshotLogBytes: 256 * KIB,
@@ -267,7 +267,7 @@ test("snapshots: a follower that is sent one that was damaged on disk is sent th
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: one that is damaged where it lies is given up for the next, also where the log reaches it", () => {
+test("snapshots: the leader replaces a corrupt snapshot file, even if its log still continues from that snapshot", () => {
   let damaged: Uint8Array | null = null;
   const { cluster, leader, straggler } = withStraggler({
     raft: { trailingEntries: 30 },
@@ -286,7 +286,7 @@ test("snapshots: one that is damaged where it lies is given up for the next, als
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: one that is always damaged is not sent without a pause", () => {
+test("snapshots: the leader backs off when every transfer arrives corrupt", () => {
   const { cluster, straggler } = withStraggler({ isSound: () => false });
   cluster.start(straggler);
   cluster.runFor(3000);
@@ -294,7 +294,7 @@ test("snapshots: one that is always damaged is not sent without a pause", () => 
   assert.ok(count > 1 && count <= 10, `${count} times in three seconds`);
 });
 
-test("snapshots: nobody is told that one is sent to a follower that is down", () => {
+test("snapshots: no transfer event is reported for a follower that is down", () => {
   const { cluster, straggler } = withTransfer(BUSY);
   cluster.crash(straggler);
   cluster.runFor(1000);
@@ -305,7 +305,7 @@ test("snapshots: nobody is told that one is sent to a follower that is down", ()
   assert.deepEqual(told(cluster, "sending"), []);
 });
 
-test("snapshots: a queued follower does not count as silent; the log is kept for it (§7)", () => {
+test("snapshots: the leader keeps its log for a follower that is queued for a transfer (§7)", () => {
   const raft = { heartbeatTicks: 2, electionTicks: 10 };
   const { cluster, stragglers } = withStragglers(2, { raft, bytesPerSecond: 1024 * KIB });
   for (const straggler of stragglers) cluster.start(straggler);
@@ -316,7 +316,7 @@ test("snapshots: a queued follower does not count as silent; the log is kept for
   assert.equal(sent.size, 1, "the second is sent the same as the first");
 });
 
-test("snapshots: one whose answers are lost takes nothing from the next that needs one", () => {
+test("snapshots: a follower whose replies are lost does not block another follower's transfer", () => {
   const { cluster, stragglers } = withStragglers(2, { bytesPerSecond: 1024 * KIB });
   cluster.loses = (from, _to, { type }) =>
     from === stragglers[0] && type === "InstallSnapshotReply";
@@ -324,7 +324,7 @@ test("snapshots: one whose answers are lost takes nothing from the next that nee
   cluster.runUntilEqual(second);
 });
 
-test("snapshots: one that is always damaged on its way does not keep the next from its own", () => {
+test("snapshots: a follower whose transfers are always corrupt does not block another follower's transfer", () => {
   const { cluster, leader, stragglers } = withStragglers(2, {
     bytesPerSecond: 1024 * KIB,
     isSound: (_bytes, id) => id !== stragglers[0],
@@ -334,7 +334,7 @@ test("snapshots: one that is always damaged on its way does not keep the next fr
   cluster.runUntil("damage", () => cluster.told.includes(`${first}: damaged from ${leader}`));
 });
 
-test("snapshots: a former leader waits for no follower that has one, and compacts its log", () => {
+test("snapshots: a leader that steps down stops keeping its log for lagging followers, and compacts", () => {
   const { cluster, leader, straggler } = withTransfer({ bytesPerSecond: 4 * 1024 * KIB });
   loseEntriesTo(cluster, straggler);
   const { driver } = cluster.life(leader);
@@ -349,7 +349,7 @@ test("snapshots: a former leader waits for no follower that has one, and compact
   cluster.runUntil("the next", () => driver.snapshotStatus().index > snapshotIndex);
 });
 
-test("snapshots: one that is due when another ends needs no further write (§7)", () => {
+test("snapshots: a snapshot that became due during the previous snapshot starts without a further write (§7)", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 1024 * KIB });
   const { driver, machine } = cluster.start("n1");
   machine.tape = Buffer.alloc(3500 * KIB);
@@ -365,7 +365,7 @@ test("snapshots: one that is due when another ends needs no further write (§7)"
 });
 
 // Rules: 26
-test("snapshots: a restarted node begins with its snapshot, before it hears anybody (§7)", () => {
+test("snapshots: a restarted node loads its snapshot before it receives any message (§7)", () => {
   const { cluster, leader } = withStraggler();
   const { machine } = cluster.life(leader);
   cluster.crash(leader);
@@ -379,7 +379,7 @@ test("snapshots: a restarted node begins with its snapshot, before it hears anyb
   assert.ok(machine.tape.length > 0);
 });
 
-test("snapshots: a follower that needs what the log has no more is sent one (§7, Figure 13)", () => {
+test("snapshots: a follower that needs compacted entries is sent a snapshot (§7, Figure 13)", () => {
   const { cluster, leader, straggler } = withStraggler();
   const { snapshotIndex } = cluster.life(leader).driver.view();
   const { driver } = cluster.start(straggler);
@@ -400,7 +400,7 @@ test("snapshots: a follower that needs what the log has no more is sent one (§7
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: a follower is sent two in a row, and goes on from the second (etcd #18055)", () => {
+test("snapshots: a follower installs two snapshots in a row and continues from the second (etcd #18055)", () => {
   const { cluster, straggler } = withStraggler();
   const installed = (): number =>
     cluster.told.filter((text) => text.startsWith(`${straggler}: installed`)).length;
@@ -418,7 +418,7 @@ test("snapshots: a follower is sent two in a row, and goes on from the second (e
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: reads see the old state until the new one is whole", () => {
+test("snapshots: during an install the old state stays in place, and linearizable reads wait", () => {
   const { cluster, straggler } = withStraggler();
   const { driver, machine } = cluster.start(straggler);
   cluster.runUntil("it installs", () => driver.snapshotStatus().installing !== null);
@@ -431,7 +431,7 @@ test("snapshots: reads see the old state until the new one is whole", () => {
 });
 
 // Rules: 42
-test("snapshots: a follower that crashes in the middle goes on where it was (rule 42)", () => {
+test("snapshots: a follower that crashes during a transfer resumes from its stored offset (rule 42)", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 10 * 1024 * KIB });
   const { driver } = cluster.start(straggler);
   const stored = (): number => driver.snapshotStatus().receiving?.bytes ?? 0;
@@ -446,7 +446,7 @@ test("snapshots: a follower that crashes in the middle goes on where it was (rul
   assert.equal(cluster.life(leader).driver.snapshotStatus().sending.size, 0);
 });
 
-test("snapshots: lost pieces and lost answers are made good", () => {
+test("snapshots: a transfer completes despite lost chunks and lost replies", () => {
   const { cluster, straggler } = withStraggler();
   let count = 0;
   cluster.loses = (_from, _to, { type }) => {
@@ -458,7 +458,7 @@ test("snapshots: lost pieces and lost answers are made good", () => {
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: a leader that is lost in the middle is followed by another's own file", () => {
+test("snapshots: if the leader crashes during a transfer, the new leader sends its own snapshot", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 5 * 1024 * KIB });
   const { driver } = cluster.start(straggler);
   cluster.runUntil(
@@ -483,7 +483,7 @@ test("snapshots: a leader without a quorum stops sending", () => {
   assert.equal(driver.snapshotStatus().sending.size, 0);
 });
 
-test("snapshots: a file that is not what was announced is sent again from its start", () => {
+test("snapshots: a transfer that fails verification restarts from offset 0", () => {
   let checks = 0;
   const { cluster, leader, straggler } = withStraggler({
     isSound: () => {
@@ -497,14 +497,14 @@ test("snapshots: a file that is not what was announced is sent again from its st
   assert.equal(pieces(cluster).filter(({ offset }) => offset === 0).length, 2);
 });
 
-test("snapshots: no more than the rate leaves in a second", () => {
+test("snapshots: a transfer stays within the configured bytes per second", () => {
   const { cluster } = withTransfer({ bytesPerSecond: 1024 * KIB });
   cluster.runFor(1000);
   const bytes = pieces(cluster).reduce((sum, { data }) => sum + data.length, 0);
   assert.ok(bytes > 512 * KIB && bytes <= (1024 + 512) * KIB, `${bytes} bytes`);
 });
 
-test("snapshots: a node that stops in the middle begins nothing more", async () => {
+test("snapshots: a leader that stops during a transfer sends no more chunks", async () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 1024 * KIB });
   const { driver } = cluster.start(straggler);
   cluster.runUntil("some of it is stored", () => driver.snapshotStatus().receiving !== null);
@@ -516,7 +516,7 @@ test("snapshots: a node that stops in the middle begins nothing more", async () 
   assert.equal(pieces(cluster).length, count);
 });
 
-test("snapshots: none is begun for the log while one is sent, unless the log grows too long", () => {
+test("snapshots: the leader takes no new snapshot during a transfer, unless its log grows too long", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 1024 * KIB });
   cluster.start(straggler);
   const { driver } = cluster.life(leader);
@@ -546,7 +546,7 @@ test("snapshots: nothing is read or sent for a follower that does not answer", (
   cluster.runUntilEqual(straggler);
 });
 
-test("RaftDriver: a large snapshot leaves the disk alone while the commits are held up", () => {
+test("RaftDriver: a large snapshot pauses its disk writes while commits stall", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 1000 });
   const { machine } = cluster.start("n1");
   cluster.leader();
@@ -565,7 +565,7 @@ test("RaftDriver: a large snapshot leaves the disk alone while the commits are h
   cluster.runUntil("it is taken", () => cluster.told.length > 0);
 });
 
-test("a node keeps its log behind a snapshot that fails its check, and tries again later", () => {
+test("a node whose new snapshot fails verification keeps its log and retries later", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 100 * KIB });
   const { machine, driver } = cluster.start("n1");
   Object.assign(machine, { writesBadSnapshots: true, badFirstByte: 0 });
@@ -582,7 +582,7 @@ test("a node keeps its log behind a snapshot that fails its check, and tries aga
   assert.equal(driver.snapshotStatus().failure, null);
 });
 
-test("a follower keeps its log and state if the leader's snapshot fails its check", () => {
+test("a follower keeps its log and state if the leader's snapshot fails verification", () => {
   const { cluster, leader, straggler } = withStraggler();
   const { machine, driver } = cluster.start(straggler);
   machine.badFirstByte = cluster.life(leader).machine.tape[0] ?? null;

@@ -94,7 +94,7 @@ function historyOf(seed: number, createCore?: CreateCore): string[] {
   return trio.history;
 }
 
-test("idle nodes that sleep send, sync and reply at the same times as nodes that take every tick", () => {
+test("idle nodes that skip ticks send, sync and reply at the same times as nodes that process every tick", () => {
   for (let seed = 1; seed <= 8; seed++) {
     const sleepless = historyOf(seed, (...given) => new SleeplessCore(...given));
     assert.ok(sleepless.length > 100);
@@ -114,7 +114,7 @@ test("an idle leader wakes once per heartbeat, and no timer of a follower fires"
   );
 });
 
-test("a trace has every tick of an idle node, and gives the time only of a tick that was on time", () => {
+test("an idle node's trace records every tick, and timestamps only the ticks that ran on schedule", () => {
   const traces: NodeTrace[] = [];
   let nodes: Trio["nodes"] | undefined = undefined;
   const trio = new Trio((...given) => {

@@ -23,7 +23,7 @@ function tickTo(one: LeaderLease, toMs: number, fromMs = 0): void {
 }
 
 // Rules: 48
-test("LeaderLease: runs from before its round was sent, not from its echo (Diss. §6.4.1)", () => {
+test("LeaderLease: starts when the heartbeat round is sent, not when it is acknowledged (Diss. §6.4.1)", () => {
   const one = lease();
   one.observe({ ...LEADING, round: 1 }, 100);
   tickTo(one, 150);
@@ -35,7 +35,7 @@ test("LeaderLease: runs from before its round was sent, not from its echo (Diss.
   assert.equal(one.holds(100 + LASTS_MS), false);
 });
 
-test("LeaderLease: each confirmed round renews it", () => {
+test("LeaderLease: each acknowledged heartbeat round renews the lease", () => {
   const one = lease();
   one.observe({ ...LEADING, round: 1 }, 100);
   one.observe({ ...LEADING, round: 2 }, 150);
@@ -46,7 +46,7 @@ test("LeaderLease: each confirmed round renews it", () => {
 });
 
 // Rules: 48
-test("LeaderLease: ends with leadership, and a later term begins without one", () => {
+test("LeaderLease: ends when the leader steps down, and does not carry over to a later term", () => {
   const one = lease();
   one.observe({ ...LEADING, round: 1 }, 0);
   one.observe({ ...LEADING, round: 1, confirmedRound: 1 }, 10);
@@ -58,7 +58,7 @@ test("LeaderLease: ends with leadership, and a later term begins without one", (
   assert.equal(one.holds(10), false);
 });
 
-test("LeaderLease: none after a transfer was begun in the term (rule 48)", () => {
+test("LeaderLease: starting a leadership transfer disables the lease for the rest of the term (rule 48)", () => {
   const one = lease();
   one.observe({ ...LEADING, round: 1, transferTarget: "n2" }, 0);
   one.observe({ ...LEADING, round: 2, confirmedRound: 2 }, 10);
@@ -70,7 +70,7 @@ test("LeaderLease: none after a transfer was begun in the term (rule 48)", () =>
 });
 
 // Rules: 48
-test("LeaderLease: never across a stall of the loop", () => {
+test("LeaderLease: an event loop stall invalidates the lease", () => {
   const one = lease();
   one.observe({ ...LEADING, round: 1 }, 0);
   one.observe({ ...LEADING, round: 1, confirmedRound: 1 }, 0);

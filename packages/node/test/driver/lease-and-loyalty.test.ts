@@ -104,9 +104,9 @@ for (const [heartbeatTicks, electionTicks] of [
   [5, 15],
   [5, 30],
 ] as const) {
-  const title = `heartbeats of ${heartbeatTicks} ticks, elections of ${electionTicks}`;
+  const title = `heartbeat ${heartbeatTicks} ticks, election ${electionTicks}`;
   // Rules: 48
-  test(`no lease outlasts the loyalty of a voter after a stall: ${title} (Diss. §6.4.1)`, () => {
+  test(`a leader lease expires before a stalled follower can vote again: ${title} (Diss. §6.4.1)`, () => {
     const timing = { heartbeatTicks, electionTicks };
     const lastsMs = leaseMs(timing);
     for (let stallMs = 0; stallMs <= (heartbeatTicks + 2) * TICK_MS; stallMs++) {

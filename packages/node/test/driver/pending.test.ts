@@ -34,7 +34,7 @@ function proposals(): Proposals {
   };
 }
 
-test("PendingProposals: one is applied when its own entry is, with its result", () => {
+test("PendingProposals: a proposal resolves with its result when its entry is applied", () => {
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   propose("b", 5, 2);
@@ -47,7 +47,7 @@ test("PendingProposals: one is applied when its own entry is, with its result", 
 });
 
 // Rules: 27
-test("PendingProposals: another term's entry at its index means dropped, for ever (§5.4.3)", () => {
+test("PendingProposals: a proposal is dropped when an entry of another term is applied at its index (§5.4.3)", () => {
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   propose("b", 5, 2);
@@ -64,7 +64,7 @@ test("PendingProposals: another term's entry at its index means dropped, for eve
 });
 
 // Rules: 27
-test("PendingProposals: after leadership is lost it waits for a decision, but not for ever", () => {
+test("PendingProposals: after leadership is lost, an undecided proposal times out with an unknown outcome", () => {
   const { pending, outcomes, propose } = proposals();
   propose("decided", 4, 2);
   propose("undecided", 5, 2);
@@ -81,7 +81,7 @@ test("PendingProposals: after leadership is lost it waits for a decision, but no
   assert.equal(pending.size, 0);
 });
 
-test("PendingProposals: while it leads in their term, proposals wait as long as it takes", () => {
+test("PendingProposals: proposals never time out while the node leads in their term", () => {
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   pending.noteLeadership(2, 1);
@@ -89,7 +89,7 @@ test("PendingProposals: while it leads in their term, proposals wait as long as 
   assert.equal(outcomes.size, 0);
 });
 
-test("PendingProposals: leading again in a later term does not stop the wait", () => {
+test("PendingProposals: a proposal from an earlier term times out even if the node is re-elected", () => {
   const { pending, outcomes, propose } = proposals();
   propose("old", 4, 2);
   pending.noteLeadership(5, 100);
@@ -98,7 +98,7 @@ test("PendingProposals: leading again in a later term does not stop the wait", (
   assert.deepEqual([...outcomes.keys()], ["old"]);
 });
 
-test("PendingProposals: one whose place is taken in this log is unknown: others may hold it", () => {
+test("PendingProposals: a proposal overwritten in the local log has an unknown outcome, as peers may have it", () => {
   const { outcomes, propose } = proposals();
   propose("old", 4, 2);
   propose("new", 4, 5);
@@ -106,7 +106,7 @@ test("PendingProposals: one whose place is taken in this log is unknown: others 
   assert.equal(outcomes.has("new"), false);
 });
 
-test("PendingProposals: what became of one below an installed snapshot is not known (§7)", () => {
+test("PendingProposals: a proposal whose index an installed snapshot covers has an unknown outcome (§7)", () => {
   const { pending, outcomes, propose } = proposals();
   propose("below", 4, 2);
   propose("above", 6, 2);
@@ -117,7 +117,7 @@ test("PendingProposals: what became of one below an installed snapshot is not kn
   );
 });
 
-test("PendingProposals: a node that stops says unknown, once", () => {
+test("PendingProposals: stopping answers each proposal once, with an unknown outcome", () => {
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);
   pending.stop("n1");
@@ -126,7 +126,7 @@ test("PendingProposals: a node that stops says unknown, once", () => {
 });
 
 // Rules: 47
-test("PendingReads: answered when confirmed and applied, whichever comes last (Diss. §6.4)", () => {
+test("PendingReads: a read is answered once its read index is both confirmed and applied (Diss. §6.4)", () => {
   const reads = new PendingReads();
   const answered: string[] = [];
   const add = (requestId: number): void => {
@@ -164,7 +164,7 @@ test("PendingReads: an aborted read fails and says whether a leader is known", (
   ]);
 });
 
-test("PendingTransfers: moved, given up, or left without a leader in time (Diss. §3.10)", () => {
+test("PendingTransfers: reports whether a leadership transfer succeeded, failed or left no leader (Diss. §3.10)", () => {
   const transfers = new PendingTransfers(PATIENCE_TICKS);
   const outcomes: TransferOutcome[] = [];
   const add = (): void => transfers.add("n2", 2, 0, (outcome) => outcomes.push(outcome));

@@ -19,7 +19,7 @@ function withEntries(count: number, leaderCommit: number): AppendEntries {
 }
 
 // Rules: 21
-test("RaftDriver: sends and flushes before it persists (Diss. §10.2.1)", () => {
+test("RaftDriver: a leader sends AppendEntries before it persists the entries (Diss. §10.2.1)", () => {
   const bench = new Bench(["n1", "n2"]);
   bench.runFor(2 * RAFT_DEFAULTS.electionTicks * TICK_MS);
   bench.receive("n2", { type: "PreVoteReply", term: 0, preVoteTerm: 1, voteGranted: true });
@@ -32,7 +32,7 @@ test("RaftDriver: sends and flushes before it persists (Diss. §10.2.1)", () => 
   assert.deepEqual(bench.log.slice(sentAt), ["send AppendEntries", "flush", "persist 1"]);
 });
 
-test("RaftDriver: inputs of one turn share one batch, and one batch is in flight", () => {
+test("RaftDriver: proposals of one event loop turn share a disk batch, with one batch in flight at a time", () => {
   const bench = new Bench(["n1"]);
   bench.leadAlone();
   for (const value of ["a", "b", "c"]) bench.put(value);
@@ -66,8 +66,8 @@ function busyLeader(): { bench: Bench; proposed: string[] } {
 }
 
 const BUSY_ENDS: Record<string, (bench: Bench) => void> = {
-  "its disk is done": (bench) => bench.storage.finish(),
-  "the followers have committed without its disk": (bench) => {
+  "its disk write completes": (bench) => bench.storage.finish(),
+  "the followers alone commit the previous batch": (bench) => {
     const place = { prevLogIndex: 0, matchIndex: 1, conflictTerm: null, conflictIndex: 0 };
     for (const from of ["n2", "n3"]) {
       bench.receive(from, {
@@ -79,12 +79,12 @@ const BUSY_ENDS: Record<string, (bench: Bench) => void> = {
       });
     }
   },
-  "a tick has passed, whatever the disks do": (bench) => bench.runFor(TICK_MS - 1),
-  "it stops": (bench) => void bench.driver.stop(() => true),
+  "a tick passes": (bench) => bench.runFor(TICK_MS - 1),
+  "the driver stops": (bench) => void bench.driver.stop(() => true),
 };
 
 for (const [when, end] of Object.entries(BUSY_ENDS)) {
-  test(`RaftDriver: what comes while a leader is busy is proposed together, once ${when}`, () => {
+  test(`RaftDriver: a busy leader proposes its queued requests together once ${when}`, () => {
     const { bench, proposed } = busyLeader();
     end(bench);
     bench.runFor(1);
@@ -92,7 +92,7 @@ for (const [when, end] of Object.entries(BUSY_ENDS)) {
   });
 }
 
-test("RaftDriver: an acknowledgement waits for its own batch, a heartbeat's answer for none", () => {
+test("RaftDriver: a follower acknowledges entries only once durable, but answers heartbeats meanwhile", () => {
   const bench = new Bench(["n1", "n2", "n3"]);
   const answers = (): number[] =>
     bench.transport.sent.flatMap(({ message }) =>
@@ -115,7 +115,7 @@ test("RaftDriver: an acknowledgement waits for its own batch, a heartbeat's answ
 });
 
 // Rules: 27, S11
-test("RaftDriver: a node alone answers a proposal once its disk has it, not before (etcd #14370)", () => {
+test("RaftDriver: a single-node cluster answers a proposal only after the entry is durable (etcd #14370)", () => {
   const bench = new Bench(["n1"]);
   bench.leadAlone();
   const outcomes = bench.put("a");
@@ -128,7 +128,7 @@ test("RaftDriver: a node alone answers a proposal once its disk has it, not befo
   assert.equal(bench.driver.lastApplied, 2);
 });
 
-test("RaftDriver: applies in bounded batches, with a turn of the loop between them", () => {
+test("RaftDriver: applies entries in bounded batches, and yields to the event loop between batches", () => {
   const bench = new Bench(["n1", "n2", "n3"], 1);
   bench.receive("n2", withEntries(3, 3));
   bench.runToPersist();
@@ -169,7 +169,7 @@ test("RaftDriver: without a leader, writes are not applied and reads fail", () =
 });
 
 // Rules: 7
-test("RaftDriver: after a long pause, heartbeats that wait are read before it campaigns", () => {
+test("RaftDriver: after a long process pause, a follower reads queued heartbeats instead of campaigning", () => {
   const bench = new Bench(["n1", "n2", "n3"]);
   bench.receive("n2", heartbeat);
   bench.runToPersist();
@@ -192,13 +192,13 @@ test("RaftDriver: after a long pause, heartbeats that wait are read before it ca
   assert.deepEqual(campaigns, []);
 });
 
-test("RaftDriver: without heartbeats it does campaign", () => {
+test("RaftDriver: a follower that receives no heartbeats starts a pre-vote", () => {
   const bench = new Bench(["n1", "n2", "n3"]);
   bench.runFor(2 * RAFT_DEFAULTS.electionTicks * TICK_MS + TICK_MS);
   assert.ok(bench.transport.sent.some(({ message }) => message.type === "PreVote"));
 });
 
-test("RaftDriver: the loss of the leader's process hurries the election", () => {
+test("RaftDriver: a follower campaigns early if the leader's process exits, but not on a mere disconnect", () => {
   const bench = new Bench(["n1", "n2", "n3"]);
   bench.receive("n2", heartbeat);
   bench.runToPersist();
@@ -214,7 +214,7 @@ test("RaftDriver: the loss of the leader's process hurries the election", () => 
   assert.equal(campaigns(), true);
 });
 
-test("RaftDriver: stop answers all that waits, ignores messages, and waits for the disk", async () => {
+test("RaftDriver: stop() fails pending proposals, ignores later messages and waits for the disk", async () => {
   const bench = new Bench(["n1"]);
   bench.leadAlone();
   const written = bench.put("a");
@@ -252,7 +252,7 @@ test("RaftDriver: stop does not wait for a disk that is full, and writes nothing
   assert.equal(bench.log.length, before);
 });
 
-test("RaftDriver: what is no bytes never gets into the log", () => {
+test("RaftDriver: propose() throws on data that is not a Uint8Array, and appends nothing", () => {
   const bench = new Bench(["n1"]);
   bench.leadAlone();
   const before = bench.driver.view().lastLogIndex;
@@ -261,7 +261,7 @@ test("RaftDriver: what is no bytes never gets into the log", () => {
   assert.equal(bench.driver.view().lastLogIndex, before);
 });
 
-test("RaftDriver: what waits for a disk that takes nothing does not grow with the time", () => {
+test("RaftDriver: heartbeat replies that wait for a stalled disk are coalesced into the newest reply", () => {
   const bench = new Bench(["n1", "n2", "n3"]);
   const answered = (): number[] =>
     bench.transport.sent.flatMap(({ message }) =>

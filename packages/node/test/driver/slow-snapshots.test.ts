@@ -48,7 +48,7 @@ for (const slowCount of [1, 2, 3]) {
   });
 }
 
-test("RaftDriver: a follower that is elected with a full log applies it, so that reads work", () => {
+test("RaftDriver: a new leader applies its entries even if its log is at the size limit, so that reads work", () => {
   const cluster = new SnapshotCluster(["n1", "n2", "n3"], { snapshotLogBytes: MIB });
   for (const id of cluster.ids) cluster.start(id);
   const first = cluster.leader();
@@ -79,8 +79,8 @@ function withSilentFollower(): { cluster: SnapshotCluster; leader: string; busy:
 
 // Rules: 41
 for (const [title, writes, hasExited, isKept] of [
-  ["keeps its log for a silent follower that may be loading", 35, false, true],
-  ["keeps no more than the limit for a silent follower", 45, false, false],
+  ["keeps its log for an unresponsive follower that may be loading a snapshot", 35, false, true],
+  ["keeps its log for an unresponsive follower only up to a size limit", 45, false, false],
   ["keeps no log for a follower that has exited", 35, true, false],
 ] as const) {
   test(`RaftDriver: a leader ${title}`, () => {

@@ -76,7 +76,7 @@ function piece(offset: number, changes: Partial<InstallSnapshot> = {}, from = "n
   return { from, message };
 }
 
-test("SnapshotIntake: pieces are written in order, and each is answered once it is stored", () => {
+test("SnapshotIntake: chunks are written in order, and each is acknowledged once stored", () => {
   const scene = new Scene();
   scene.take(piece(0));
   scene.take(piece(100));
@@ -89,7 +89,7 @@ test("SnapshotIntake: pieces are written in order, and each is answered once it 
   assert.deepEqual(scene.received, ["n2 40"]);
 });
 
-test("SnapshotIntake: a piece that starts elsewhere is answered by where it should", () => {
+test("SnapshotIntake: a chunk at the wrong offset is answered with the expected offset", () => {
   const scene = new Scene();
   scene.take(piece(200));
   assert.deepEqual(scene.answers, ["n2 0"]);
@@ -100,7 +100,7 @@ test("SnapshotIntake: a piece that starts elsewhere is answered by where it shou
   assert.equal(scene.calls.length, 0, "it is not written twice");
 });
 
-test("SnapshotIntake: what all was stored before a crash needs no more than a word", () => {
+test("SnapshotIntake: a snapshot that was fully stored before a crash completes on the first resent chunk", () => {
   const scene = new Scene();
   const file = scene.files.create(
     { lastIncludedIndex: 40, lastIncludedTerm: 4, snapshotId: "a" },
@@ -114,7 +114,7 @@ test("SnapshotIntake: what all was stored before a crash needs no more than a wo
   assert.deepEqual(scene.received, ["n2 40"]);
 });
 
-test("SnapshotIntake: while one is finished, and until it is installed, nothing else is begun", () => {
+test("SnapshotIntake: no new transfer starts until the received snapshot is verified and installed", () => {
   const scene = new Scene();
   for (const offset of [0, 100, 200]) scene.take(piece(offset));
   for (let stored = 0; stored < 3; stored++) scene.endCall();
@@ -130,7 +130,7 @@ test("SnapshotIntake: while one is finished, and until it is installed, nothing 
   assert.equal(scene.calls.length, 1);
 });
 
-test("SnapshotIntake: a newer leader's own file wins, also while a piece is being written", () => {
+test("SnapshotIntake: a newer leader's snapshot cancels the current transfer, even during a chunk write", () => {
   const scene = new Scene();
   scene.take(piece(0));
   const other = { term: 6, snapshotId: "b" };
@@ -142,7 +142,7 @@ test("SnapshotIntake: a newer leader's own file wins, also while a piece is bein
   assert.equal(scene.intake.progress?.from, "n2", "the core lets no earlier term through");
 });
 
-test("SnapshotIntake: in one term an older snapshot's late piece changes nothing", () => {
+test("SnapshotIntake: a late chunk of an older snapshot from the same term is ignored", () => {
   const scene = new Scene();
   scene.take(piece(0, { lastIncludedIndex: 50, snapshotId: "b" }));
   scene.take(piece(0));
@@ -153,7 +153,7 @@ test("SnapshotIntake: in one term an older snapshot's late piece changes nothing
   assert.equal(scene.intake.progress?.index, 60);
 });
 
-test("SnapshotIntake: one that is not sound begins again, one that came too late is removed", () => {
+test("SnapshotIntake: a corrupt snapshot is requested again from offset 0, and an obsolete snapshot is deleted", () => {
   const scene = new Scene();
   scene.isSound = false;
   for (const offset of [0, 100, 200]) scene.take(piece(offset));
@@ -174,7 +174,7 @@ test("SnapshotIntake: one that is not sound begins again, one that came too late
   assert.notEqual(scene.intake.progress, null, "it is ready for another");
 });
 
-test("SnapshotIntake: pieces that contradict themselves are not taken", () => {
+test("SnapshotIntake: a chunk whose offset, size and done flag are inconsistent is ignored", () => {
   const scene = new Scene();
   scene.take(piece(250));
   scene.take(piece(0, { done: true }));
@@ -182,7 +182,7 @@ test("SnapshotIntake: pieces that contradict themselves are not taken", () => {
   assert.equal(scene.intake.progress, null);
 });
 
-test("SnapshotIntake: what the log has brought meanwhile is given up", () => {
+test("SnapshotIntake: a transfer is abandoned once the commit index reaches the snapshot's index", () => {
   const scene = new Scene();
   scene.take(piece(0));
   scene.intake.committed(39);
@@ -203,7 +203,7 @@ test("SnapshotIntake: a snapshot is accepted only once it fits on the disk", () 
   }
 });
 
-test("SnapshotIntake: a snapshot that the log overtakes during its check is not installed", () => {
+test("SnapshotIntake: a snapshot is not installed if the commit index reaches it during verification", () => {
   const scene = new Scene();
   for (const offset of [0, 100, 200]) {
     scene.take(piece(offset));

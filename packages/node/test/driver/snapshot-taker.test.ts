@@ -77,7 +77,7 @@ class Scene {
 }
 
 // Rules: 41
-test("SnapshotTaker: one piece is on its way to the disk, and the end comes after all of them", () => {
+test("SnapshotTaker: writes one chunk at a time, and reports the snapshot only once the file is durable", () => {
   const scene = new Scene();
   scene.apply(7, 999);
   scene.clock.pass(1);
@@ -93,7 +93,7 @@ test("SnapshotTaker: one piece is on its way to the disk, and the end comes afte
   assert.equal(scene.files.count, 1);
 });
 
-test("SnapshotTaker: what is applied meanwhile counts for the next one", () => {
+test("SnapshotTaker: entries applied during a snapshot count toward the next snapshot", () => {
   const scene = new Scene();
   scene.apply(7, 1000);
   scene.clock.pass(1);
@@ -104,7 +104,7 @@ test("SnapshotTaker: what is applied meanwhile counts for the next one", () => {
   assert.equal(scene.taker.takingIndex, 8);
 });
 
-test("SnapshotTaker: given up at any point it leaves no file and lets the state go", () => {
+test("SnapshotTaker: aborting at any step deletes the file and releases the state machine", () => {
   for (let ended = 0; ended < 4; ended++) {
     const scene = new Scene();
     scene.apply(7, 1000);
@@ -120,7 +120,7 @@ test("SnapshotTaker: given up at any point it leaves no file and lets the state 
   }
 });
 
-test("SnapshotTaker: given up before its first piece it leaves no file", () => {
+test("SnapshotTaker: stopping before the first chunk leaves no file", () => {
   const scene = new Scene();
   scene.apply(7, 1000);
   scene.taker.stop();
@@ -129,7 +129,7 @@ test("SnapshotTaker: given up before its first piece it leaves no file", () => {
   assert.equal(scene.calls.length, 0);
 });
 
-test("SnapshotTaker: a file that came too late is removed", () => {
+test("SnapshotTaker: a snapshot that is obsolete when it completes is deleted", () => {
   const scene = new Scene();
   scene.isOfUse = false;
   scene.apply(7, 1000);
@@ -139,7 +139,7 @@ test("SnapshotTaker: a file that came too late is removed", () => {
   assert.equal(scene.files.count, 0);
 });
 
-test("SnapshotTaker: waits while one is sent, but not for ever", () => {
+test("SnapshotTaker: a transfer to a follower delays the next snapshot, up to a log size limit", () => {
   const scene = new Scene();
   scene.awaitedBytes = 1;
   assert.equal(scene.takingAfter(7, 3000), null);
@@ -147,7 +147,7 @@ test("SnapshotTaker: waits while one is sent, but not for ever", () => {
 });
 
 // Rules: 41
-test("SnapshotTaker: a large one that is sent finds the log behind it still there (Raft §7)", () => {
+test("SnapshotTaker: while a large snapshot is being sent, the log may grow to that snapshot's size (Raft §7)", () => {
   const scene = new Scene();
   scene.awaitedBytes = 10_000;
   assert.equal(scene.takingAfter(7, 9000), null);
@@ -155,21 +155,21 @@ test("SnapshotTaker: a large one that is sent finds the log behind it still ther
 });
 
 // Rules: 41
-test("SnapshotTaker: a large state is written again after a quarter of its size (Diss. §5.1.3)", () => {
+test("SnapshotTaker: a large state is snapshotted when the log reaches a quarter of its size (Diss. §5.1.3)", () => {
   const scene = new Scene();
   scene.snapshotBytes = 40_000;
   assert.equal(scene.takingAfter(7, 9000), null);
   assert.equal(scene.takingAfter(8, 1000), 8);
 });
 
-test("SnapshotTaker: a small state waits for the whole of the log that it was allowed", () => {
+test("SnapshotTaker: a small state is snapshotted only when the log reaches the configured limit", () => {
   const scene = new Scene();
   scene.snapshotBytes = 3000;
   assert.equal(scene.takingAfter(7, 900), null);
   assert.equal(scene.takingAfter(8, 100), 8);
 });
 
-test("SnapshotTaker: what the state shares with the log counts once the state lets go of it", () => {
+test("SnapshotTaker: log bytes do not count toward the threshold while the state machine references them", () => {
   const scene = new Scene();
   scene.machine.borrowedBytes = 5000;
   assert.equal(scene.takingAfter(1, 5000), null);
@@ -177,7 +177,7 @@ test("SnapshotTaker: what the state shares with the log counts once the state le
   assert.equal(scene.takingAfter(2, 1), 2);
 });
 
-test("SnapshotTaker: a log of 16 times its limit is compacted, whatever the state shares", () => {
+test("SnapshotTaker: a log at 16 times its limit is compacted, even if the state machine references its bytes", () => {
   const scene = new Scene();
   scene.machine.borrowedBytes = 15_000;
   assert.equal(scene.takingAfter(1, 15_000), null);
@@ -185,7 +185,7 @@ test("SnapshotTaker: a log of 16 times its limit is compacted, whatever the stat
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("SnapshotTaker: what the state shares takes nothing of a follower's time to catch up", () => {
+test("SnapshotTaker: log bytes that the state references do not reduce the log kept for a lagging follower", () => {
   const scene = new Scene();
   scene.awaitedBytes = 1;
   scene.machine.borrowedBytes = 18_000;
@@ -193,7 +193,7 @@ test("SnapshotTaker: what the state shares takes nothing of a follower's time to
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("SnapshotTaker: what the state has grown by counts once the state shrinks again", () => {
+test("SnapshotTaker: log bytes that grew the state count toward the threshold only once the state shrinks", () => {
   const scene = new Scene(LIMIT);
   scene.machine.grownBytes = 2 * LIMIT;
   assert.equal(scene.takingAfter(1, 2 * LIMIT), null);
@@ -201,7 +201,7 @@ test("SnapshotTaker: what the state has grown by counts once the state shrinks a
   assert.equal(scene.takingAfter(2, 1), 2);
 });
 
-test("SnapshotTaker: a log of 4 times its limit is compacted, however the state has grown", () => {
+test("SnapshotTaker: a log at 4 times its limit is compacted, even while the state is growing", () => {
   const scene = new Scene(LIMIT);
   scene.machine.grownBytes = 4 * LIMIT - 100;
   assert.equal(scene.takingAfter(1, 4 * LIMIT - 100), null);
@@ -209,7 +209,7 @@ test("SnapshotTaker: a log of 4 times its limit is compacted, however the state 
   assert.equal(scene.takingAfter(2, 100), 2);
 });
 
-test("SnapshotTaker: a limit that somebody has set holds, however the state has grown", () => {
+test("SnapshotTaker: an explicitly configured log limit is not extended for a growing state", () => {
   for (const limit of [LIMIT / 2, 2 * LIMIT]) {
     const scene = new Scene(limit);
     scene.machine.grownBytes = limit;
@@ -218,13 +218,13 @@ test("SnapshotTaker: a limit that somebody has set holds, however the state has 
   }
 });
 
-test("SnapshotTaker: a value that is both shared and new is left out once", () => {
+test("SnapshotTaker: bytes that both grew the state and are referenced by it are deducted from the log size once", () => {
   const scene = new Scene(LIMIT);
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
   assert.equal(scene.takingAfter(1, 2 * LIMIT), 1);
 });
 
-test("SnapshotTaker: waits while the state gives back memory", () => {
+test("SnapshotTaker: delays a snapshot while the state machine is freeing memory", () => {
   const scene = new Scene();
   scene.machine.isFreeing = true;
   assert.equal(scene.takingAfter(1, 5000), null);
@@ -233,7 +233,7 @@ test("SnapshotTaker: waits while the state gives back memory", () => {
   assert.equal(scene.taker.takingIndex, 1);
 });
 
-test("SnapshotTaker: waits for that until the log is twice as long, each time", () => {
+test("SnapshotTaker: freeing memory delays each snapshot only until the log has doubled", () => {
   const scene = new Scene();
   scene.machine.isFreeing = true;
   for (const [first, bytes] of [
@@ -250,7 +250,7 @@ test("SnapshotTaker: waits for that until the log is twice as long, each time", 
   }
 });
 
-test("SnapshotTaker: pieces grow while the log does, up to a limit", () => {
+test("SnapshotTaker: the chunk size increases, up to a limit, when the log grows during a snapshot", () => {
   const callsWith = (appliedBytes: number): number => {
     const scene = new Scene();
     scene.machine.tape = Buffer.alloc(2048 * 1024);
@@ -264,7 +264,7 @@ test("SnapshotTaker: pieces grow while the log does, up to a limit", () => {
   assert.deepEqual([callsWith(0), callsWith(1_000_000)], [16 + 1, 4 + 1]);
 });
 
-test("SnapshotTaker: after a large one, chance makes the next due up to a fifth sooner", () => {
+test("SnapshotTaker: after a large snapshot, random jitter lowers the next threshold by up to 20%", () => {
   const scene = new Scene();
   scene.machine.tape = Buffer.alloc(64 * 1024 * 1024);
   scene.apply(7, 1000);
@@ -296,14 +296,14 @@ function goesOnAfter(scene: Scene, silenceMs: number): boolean {
   return scene.calls.length === 1;
 }
 
-test("SnapshotTaker: a large one pauses when entries stay away for twice their usual gap", () => {
+test("SnapshotTaker: a large snapshot pauses when no entry is applied for twice the usual interval", () => {
   assert.equal(goesOnAfter(underLoad(70, 5), 9), true);
   assert.equal(goesOnAfter(underLoad(70, 5), 11), false);
   assert.equal(goesOnAfter(underLoad(70, 20), 39), true, "that is this disk's pace");
   assert.equal(goesOnAfter(underLoad(50, 5), 11), true, "a small one is soon over");
 });
 
-test("SnapshotTaker: the next entry ends a pause, and one piece follows", () => {
+test("SnapshotTaker: a paused snapshot resumes with a single chunk when the next entry is applied", () => {
   const scene = underLoad(70, 5);
   assert.equal(goesOnAfter(scene, 20), false);
   scene.apply(100, 0);
@@ -314,7 +314,7 @@ test("SnapshotTaker: the next entry ends a pause, and one piece follows", () => 
   assert.equal(scene.calls.length, 1);
 });
 
-test("SnapshotTaker: where the writes have ended, it goes on 60 ms after the last", () => {
+test("SnapshotTaker: a paused snapshot resumes 60 ms after the last entry if no more writes arrive", () => {
   const scene = underLoad(70, 5);
   assert.equal(goesOnAfter(scene, 20), false);
   scene.clock.pass(38);
@@ -324,7 +324,7 @@ test("SnapshotTaker: where the writes have ended, it goes on 60 ms after the las
   assert.deepEqual(scene.taken, [1]);
 });
 
-test("SnapshotTaker: given up in a pause it leaves no file", () => {
+test("SnapshotTaker: stopping a paused snapshot leaves no file", () => {
   const scene = underLoad(70, 5);
   assert.equal(goesOnAfter(scene, 20), false);
   scene.taker.stop();
@@ -332,7 +332,7 @@ test("SnapshotTaker: given up in a pause it leaves no file", () => {
   assert.deepEqual([scene.calls.length, scene.files.count], [0, 0]);
 });
 
-test("SnapshotTaker: an early snapshot needs new entries and room, and only one runs", () => {
+test("SnapshotTaker: an early snapshot starts only with new entries, free disk space and no snapshot running", () => {
   const scene = new Scene();
   const startEarly = (): unknown => [scene.taker.startEarly(), scene.taker.takingIndex];
   assert.deepEqual(startEarly(), [false, null]);

@@ -49,7 +49,7 @@ test("TickSource: ticks at its interval and does not drift", () => {
   assert.deepEqual(bench.log, [10, 20, 30, 40]);
 });
 
-test("TickSource: a late tick lets the messages of the stall be read first", () => {
+test("TickSource: after a stall, queued messages are read before the overdue ticks", () => {
   const bench = benchOf();
   bench.source.start();
   run(bench, 15);
@@ -63,7 +63,7 @@ test("TickSource: a late tick lets the messages of the stall be read first", () 
   assert.deepEqual(bench.log.slice(4), [40], "the ticks go on in their old rhythm");
 });
 
-test("TickSource: a long pause gives a few ticks and is forgotten", () => {
+test("TickSource: after a long pause, only a bounded burst of the missed ticks is delivered", () => {
   const bench = benchOf();
   bench.source.start();
   bench.process.pause();
@@ -76,7 +76,7 @@ test("TickSource: a long pause gives a few ticks and is forgotten", () => {
 });
 
 // Rules: 7
-test("TickSource: the sockets are read once more only before a tick that starts an election", () => {
+test("TickSource: only a tick that would start an election first waits for pending socket reads", () => {
   const logs = [1, 2].map((ticksUntilElection) => {
     const bench = benchOf();
     bench.source.start();
@@ -92,7 +92,7 @@ test("TickSource: the sockets are read once more only before a tick that starts 
   assert.deepEqual(logs, ["heartbeat 11", "11 heartbeat"]);
 });
 
-test("TickSource: stopped, it gives no tick any more, not even a late one", () => {
+test("TickSource: delivers no tick after stop(), not even an overdue tick", () => {
   const bench = benchOf();
   bench.source.start();
   bench.process.pause();
@@ -135,7 +135,7 @@ function sleeperOf(): Bench & { readonly hear: () => void } {
   return { ...bench, source, hear };
 }
 
-test("TickSource: quiet ticks come before the next input or tick, and keep the rhythm", () => {
+test("TickSource: ticks skipped while idle are counted before the next message or tick, without drift", () => {
   const bench = sleeperOf();
   run(bench, 45);
   bench.hear();
@@ -143,7 +143,7 @@ test("TickSource: quiet ticks come before the next input or tick, and keep the r
   assert.deepEqual(bench.log, [10, "3 quiet", "heartbeat", "6 quiet", 110, 120]);
 });
 
-test("TickSource: after a heartbeat that waited out a stall, a sleeper gets only a burst of ticks", () => {
+test("TickSource: an idle node that reads a heartbeat after a stall gets only a bounded burst of ticks", () => {
   const bench = sleeperOf();
   run(bench, 15);
   bench.process.pause();

@@ -16,7 +16,7 @@ function twoNodes(): SnapshotCluster {
   return cluster;
 }
 
-test("snapshots: one whose configuration is unknown is discarded", () => {
+test("snapshots: a joining node that does not know the cluster configuration yet discards its own snapshot", () => {
   const cluster = twoNodes();
   cluster.write(1, 1000);
   cluster.runUntilEqual("n2");
@@ -24,7 +24,7 @@ test("snapshots: one whose configuration is unknown is discarded", () => {
   assert.deepEqual([cluster.told, cluster.disk("n2").files.count], [["n1: taken 2"], 0]);
 });
 
-test("snapshots: none begins while an entry is partly applied", () => {
+test("snapshots: no snapshot starts while an entry is partly applied", () => {
   const cluster = twoNodes();
   const machine = Object.assign(cluster.life("n1").machine, { isMidEntry: true });
   cluster.write(1, 1000);
@@ -35,7 +35,7 @@ test("snapshots: none begins while an entry is partly applied", () => {
   assert.deepEqual(cluster.told, ["n1: taken 2"]);
 });
 
-test("snapshots: a newer file is not sent under the index of the one that it replaced", () => {
+test("snapshots: a snapshot that replaces an older file is sent with its own index, not the older index", () => {
   const cluster = twoNodes();
   cluster.write(1, 1000);
   cluster.runFor(100);

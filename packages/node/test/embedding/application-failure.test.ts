@@ -55,7 +55,7 @@ async function assertFailed(node: Member, method: Method): Promise<void> {
   await node.stop();
 }
 
-test("application: an exception stops its member, the others go on, and a restart repairs it", async (t) => {
+test("application: an exception stops only the member where it is thrown, and a restart recovers that member", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const counter = new Fragile();
   const settings = FREQUENT_SNAPSHOTS;
@@ -101,7 +101,7 @@ test("application: an exception stops its member, the others go on, and a restar
   await assertCounts([await restart()], count);
 });
 
-test("application: a leader that fails acknowledges nothing, and applies nothing more", async (t) => {
+test("application: a leader whose apply() throws acknowledges and applies no further command", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const counter = new Fragile();
   const node = await members.start("a", { counter });
@@ -114,7 +114,7 @@ test("application: a leader that fails acknowledges nothing, and applies nothing
   assert.equal(counter.count, 2);
 });
 
-test("application: a reply that is not bytes fails its request, and nothing else", async (t) => {
+test("application: an apply() result that is not a Uint8Array fails only that request", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const counter = Object.assign(new Counter(), { apply: () => "text" });
   const node = await members.start("a", { counter });

@@ -8,7 +8,7 @@ import { EmbeddedMembers, PATIENT } from "./embedded-members.ts";
 
 const ECHO = "{ apply: (command) => command, save: () => new Uint8Array(), load() {} }";
 
-test("app: a module exports an application or a function, as ESM or CommonJS", async (t) => {
+test("app: a module may export an application or a factory function, as ESM or CommonJS", async (t) => {
   const { folder, founders: members } = await EmbeddedMembers.prepare(t, 1);
   for (const [name, source] of Object.entries({
     "object #1.mjs": `export default ${ECHO};`,

@@ -9,7 +9,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { bytes, loadInto } from "../kv/store-under-test.ts";
 import { Counter, EmbeddedMembers, PATIENT, send } from "./embedded-members.ts";
 
-test("saveBackup under writes has every earlier write, the leases and the application", async (t) => {
+test("saveBackup() during writes captures all earlier writes, the leases and the application state", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const nodes = await members.startThree();
   const [a] = nodes;
@@ -47,7 +47,7 @@ test("saveBackup under writes has every earlier write, the leases and the applic
   assert.equal(nodes.find(({ id }) => id === node)?.status().lastBackupAtMs, timeMs);
 });
 
-test("saveBackup that is aborted, or cannot write, leaves no file and no backup open", async (t) => {
+test("an aborted or failed saveBackup() leaves no file and releases the node's backup stream", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const node = await members.start("a");
   const { client } = node;
@@ -74,7 +74,7 @@ test("saveBackup that is aborted, or cannot write, leaves no file and no backup 
   assert.deepEqual([readdirSync(folder), node.status().lastBackupAtMs], [[], null]);
 });
 
-test("a save that fails during a backup fails only that backup", async (t) => {
+test("an application's save() that fails during a backup fails only that backup", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const node = await members.start("a");
   const bug = new Error("cannot serialize ".repeat(1000));

@@ -3,7 +3,7 @@ import { getEventListeners } from "node:events";
 import { test } from "node:test";
 import { EmbeddedMembers } from "./embedded-members.ts";
 
-test("caughtUp: ends at its timeout, its signal or a stop, each with a code", async (t) => {
+test("caughtUp: rejects with a distinct code on timeout, on abort and when the node stops", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 2);
   const node = await members.start("a");
   await assert.rejects(node.caughtUp({ timeoutMs: 20 }), { name: "RequestError", code: "timeout" });

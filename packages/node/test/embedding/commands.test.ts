@@ -4,7 +4,7 @@ import { QuorateClient } from "@quorate/client/lib";
 import { assertCounts, EmbeddedMembers, PATIENT } from "./embedded-members.ts";
 import { countIn, FATAL, FatalCounters } from "./lost-reply.ts";
 
-test("commands: one whose leader stops before it replies is applied once, with the same context everywhere", async (t) => {
+test("commands: a command is applied once, with the same context on all members, if the leader dies before replying", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const counters = new FatalCounters();
   const nodes = await members.startThree(() => ({ counter: counters.create() }));

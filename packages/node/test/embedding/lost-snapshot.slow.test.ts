@@ -6,7 +6,7 @@ import { until } from "@quorate/testkit/eventually";
 import { mockBuiltin, systemError } from "../storage/system-faults.ts";
 import { assertCounts, EmbeddedMembers, FREQUENT_SNAPSHOTS, send } from "./embedded-members.ts";
 
-test("startNode: a node that lost its snapshot takes no writes until it has written another", async (t) => {
+test("startNode: a node whose snapshot file was deleted rejects writes until it has taken a new snapshot", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const folder = join(members.folder, "a", "snapshots");
   const node = await members.start("a", { settings: FREQUENT_SNAPSHOTS });

@@ -35,7 +35,7 @@ test("startNode: restarts on its own data, from the log and from a snapshot", as
   assert.equal((await third.client.get("key")).found?.text(), "kept");
 });
 
-test("startNode: an application object that is used again applies no command twice", async (t) => {
+test("startNode: reusing an application object across a restart applies no command twice", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const counter = new Counter();
   const first = await members.start("a", { counter });
@@ -59,7 +59,7 @@ test("startNode: starts after a first start that crashed or could not listen", a
   await send(node, 1);
 });
 
-test("startNode: a member joins by a snapshot, another is removed, and all restart", async (t) => {
+test("startNode: a cluster restarts after one member joined through a snapshot and another was removed", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const settings = FREQUENT_SNAPSHOTS;
   const [a, b, c] = await members.startThree(() => ({ settings }));
@@ -102,7 +102,7 @@ test("startNode: refuses a wiped directory, and a new member takes over its addr
   await assertCounts([a, d], 2);
 });
 
-test("startNode: a copy stops with the reason, and is not told to replace a living original", async (t) => {
+test("startNode: a node on a stale copy of a data directory stops, and the error explains when to delete the copy", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const [, , c] = await members.startThree();
   const [data, image] = [join(members.folder, "c"), join(members.folder, "image")];
@@ -121,7 +121,7 @@ test("startNode: a copy stops with the reason, and is not told to replace a livi
   );
 });
 
-test("startNode: wiped members that could ask nobody stop when a survivor returns", async (t) => {
+test("startNode: wiped members that bootstrapped while all peers were down stop when an intact member returns", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   await Promise.all((await members.startThree()).map((node) => node.stop()));
   for (const id of ["a", "b"]) members.wipe(id);

@@ -7,7 +7,7 @@ import { startCluster, startNode } from "../../src/embedding/index.ts";
 /** It lacks `dataDirectory`, so that no node starts even if a mistake goes unnoticed. */
 const NODE = { id: "n1", members: { n1: "127.0.0.1:1" } };
 
-test("startNode: an option that would be ignored is refused with its spelling", async () => {
+test("startNode: a misnamed or misplaced option is rejected, and the error suggests the correct form", async () => {
   for (const [mistake, message] of [
     [{ dataDir: "data" }, /^dataDir: is not an option; write dataDirectory$/u],
     [{ cluster_id: "prod" }, /write clusterId$/u],
@@ -20,7 +20,7 @@ test("startNode: an option that would be ignored is refused with its spelling", 
   }
 });
 
-test("startNode: a program's own properties pass, with a warning if they resemble a setting", (t) => {
+test("startNode: extra properties in the options are accepted, with a warning if they resemble a setting", (t) => {
   const warn = t.mock.method(process, "emitWarning", () => undefined);
   checkNodeOptions({ ...NODE, dataDirectory: "data", name: "billing", dir: ".", port: 80 });
   assert.equal(warn.mock.callCount(), 0);
@@ -28,7 +28,7 @@ test("startNode: a program's own properties pass, with a warning if they resembl
   assert.match(String(warn.mock.calls[0]?.arguments[0]), /settings: \{ "log-level": "debug" \}/u);
 });
 
-test("startCluster: an option that would be ignored is refused with its spelling", async () => {
+test("startCluster: a misnamed, invalid or ineffective option is rejected with an explanation", async () => {
   for (const [options, message] of [
     [5, /^options: 5 is not an object$/u],
     [{ size: 0.5 }, /^size: 0.5 is not a whole number$/u],

@@ -87,7 +87,7 @@ async function reasonOf(signal: AbortSignal): Promise<unknown> {
   return (signal.reason as { code: unknown }).code;
 }
 
-test("a user with one prefix can use every recipe there, and nothing outside it", async (t) => {
+test("a user limited to one prefix can use locks, elections and discovery under that prefix, and nothing outside", async (t) => {
   const [client] = await userWithFile(t, "shop");
   const shop = client.namespace("shop/");
   await shop.put("brief", "1", LONG);
@@ -117,7 +117,7 @@ test("a user with one prefix can use every recipe there, and nothing outside it"
   await assert.rejects(client.register("web", "here", LONG), denied);
 });
 
-test("a quiet watch of such a user stays at its node", async (t) => {
+test("an idle watch of a user limited to one prefix is not disconnected by the client's health checks", async (t) => {
   await addUser("quiet");
   const credentials = join(temporaryFolder(t), "quiet.creds");
   await issue("quiet", credentials);
@@ -147,7 +147,7 @@ test("a quiet watch of such a user stays at its node", async (t) => {
   );
 });
 
-test("permissionDenied ends a lock and its waiter", async (t) => {
+test("revoking a user's role fails both a held lock and a waiting lock call with permissionDenied", async (t) => {
   const [client] = await userWithFile(t, "locker");
   const lock = await client.lock("locker/lock", LONG);
   const ended = assert.rejects(client.lock("locker/lock", LONG), { code: "permissionDenied" });
@@ -160,7 +160,7 @@ test("permissionDenied ends a lock and its waiter", async (t) => {
   assert.equal(await reasonOf(lock.signal), "permissionDenied");
 });
 
-test("long-running work outlasts a certificate that is revoked before it is replaced", async (t) => {
+test("watches, mirrors, registrations and leases recover when a revoked certificate is replaced later", async (t) => {
   const [client, path, serial] = await userWithFile(t, "late");
   const space = client.namespace("late/");
   const watch = space.watch("a", { timeoutMs: Infinity });
@@ -183,7 +183,7 @@ test("long-running work outlasts a certificate that is revoked before it is repl
   assert.equal(lease.signal.aborted, false);
 });
 
-test("a replaced file takes over from a revoked certificate, and a half-written one does not", async (t) => {
+test("a client reloads its credentials file after a revocation, and ignores a half-written file", async (t) => {
   const [client, path, serial] = await userWithFile(t, "renewed");
   const watch = client.watch("renewed/a");
   await watch.opened;
@@ -195,7 +195,7 @@ test("a replaced file takes over from a revoked certificate, and a half-written 
   assert.equal((await watch.next()).value?.events[0]?.kv.text(), "1");
 });
 
-test("a password that is set again keeps its client working, and another one ends it", async (t) => {
+test("a client keeps working when its password is reset to the same value, and fails when the password changes", async (t) => {
   await addUser("ann", PASSWORD);
   const client = clientOf(t, { endpoints, credentials: keyPath, user: "ann", password: PASSWORD });
   // The key only verifies the nodes: the client is not the admin.

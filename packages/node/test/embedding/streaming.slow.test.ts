@@ -15,7 +15,7 @@ import { EmbeddedMembers, FREQUENT_SNAPSHOTS, PATIENT, send } from "./embedded-m
 const settings = FREQUENT_SNAPSHOTS;
 
 for (const end of ["finishes", "is stopped"]) {
-  test(`streaming: a member has no hash and is not caught up during a load that ${end}`, async (t) => {
+  test(`streaming snapshots: a member has no state hash and is not caught up during a load that ${end}`, async (t) => {
     const members = await EmbeddedMembers.prepare(t, 3);
     const start = (id: string, application = new Lines()): Promise<RunningNode> =>
       members.start(id, { settings }, (options) => startNode({ ...options, application }));
@@ -58,7 +58,7 @@ for (const end of ["finishes", "is stopped"]) {
   });
 }
 
-test("streaming: its chunks survive a recovery, a backup and a restore", async (t) => {
+test("streaming snapshots: chunked application state survives a quorum recovery, a backup and a restore", async (t) => {
   const made: Lines[] = [];
   const application = (): Lines => made[made.push(new Lines()) - 1] as Lines;
   await using cluster = await startCluster({ size: 2, application, settings });

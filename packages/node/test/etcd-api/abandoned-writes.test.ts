@@ -33,7 +33,7 @@ async function follower(scene: Scene) {
   return { call, halfClosed, count, isolate: () => scene.cut(id, others) };
 }
 
-test("a write that follows a half-close may wait for its session, but not for long", async (scene) => {
+test("a write from a half-closed connection is applied only if it can be forwarded within a short grace period", async (scene) => {
   const { halfClosed, count } = await follower(scene);
   const prompt = await scene.until(halfClosed().unary("Put", pair("prompt")));
   const late = await scene.until(halfClosed(600).unary("Put", pair("late")));
@@ -41,7 +41,7 @@ test("a write that follows a half-close may wait for its session, but not for lo
   assert.equal(await count(), 1);
 });
 
-test("a member that was cut off sends no write whose client has gone meanwhile", async (scene) => {
+test("a partitioned member does not forward a write whose client disconnected during the partition", async (scene) => {
   const { call, halfClosed, count, isolate } = await follower(scene);
   const granted = await scene.until(call().unary("LeaseGrant", { ttl: 600 }));
   assert.ok(!(granted instanceof EtcdError));
@@ -63,7 +63,7 @@ test("a member that was cut off sends no write whose client has gone meanwhile",
   assert.equal(await count(), 1);
 });
 
-test("a campaign that was cancelled at a cut-off leader does not replace a later value", async (scene) => {
+test("a Campaign cancelled at a partitioned leader does not overwrite the value of a later Campaign", async (scene) => {
   const frontEnds: FrontEnd[] = [];
   const cluster = await scene.cluster({
     etcd: {

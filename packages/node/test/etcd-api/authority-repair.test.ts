@@ -79,7 +79,7 @@ async function greeted(t: TestContext, ackWaitMs = GENEROUS_MS) {
   return { client, seen, stopWaiting, sendSplit, untilRequests };
 }
 
-test("a URL as :authority is accepted, before or after the client's acknowledgement", async (t) => {
+test("a URL as the HTTP/2 :authority is accepted, before or after the client's SETTINGS acknowledgement", async (t) => {
   const first = request(1, URL_AUTHORITY);
   for (const frames of [
     [ACK, first],
@@ -95,7 +95,7 @@ test("a URL as :authority is accepted, before or after the client's acknowledgem
   }
 });
 
-test("the :authority of client 3.5.0 is accepted whenever it is sent", async (t) => {
+test("the malformed :authority of etcd client 3.5.0 is accepted on any request of a connection", async (t) => {
   for (const authority of MARKED_AUTHORITIES) {
     const { client, seen, sendSplit, untilRequests } = await greeted(t);
     await sendSplit(request(1, authority), ACK);
@@ -107,7 +107,7 @@ test("the :authority of client 3.5.0 is accepted whenever it is sent", async (t)
   }
 });
 
-test("a connection that is handed over before its first request is still repaired", async (t) => {
+test("an invalid :authority is rewritten even if the HTTP/2 session starts before the first request", async (t) => {
   const pinging = await greeted(t);
   pinging.client.write(frame(6, 0, 0, Buffer.alloc(8)));
   const idle = await greeted(t);
@@ -119,7 +119,7 @@ test("a connection that is handed over before its first request is still repaire
   }
 });
 
-test("a request is not held for ever, nor without a bound, for a missing acknowledgement", async (t) => {
+test("a request waits for a missing HTTP/2 SETTINGS acknowledgement only up to a time and size limit", async (t) => {
   const silent = await greeted(t, 1);
   silent.client.write(request(1, URL_AUTHORITY));
   await silent.untilRequests(1);

@@ -143,7 +143,7 @@ budgetTest("a user's request with too many elements is refused before it is deco
 });
 
 budgetTest(
-  "memory counts against the user of each call, and returns while the connection stays",
+  "a call's memory is charged to the call's user, and is released when the call ends on an open connection",
   async (t) => {
     const session = await sessionOf(t, STRANGER);
     const holder = clientOf(t);
@@ -176,21 +176,24 @@ budgetTest(
   },
 );
 
-budgetTest("long gzip is inflated on another thread, and is charged until that ends", async (t) => {
-  const zlib = process.getBuiltinModule("node:zlib");
-  const session = await sessionOf(t, ADMIN);
-  const body = zipped(Put.request.frame({ key, value: randomBytes(MIB / 4) }).subarray(5));
-  const gunzip = t.mock.method(zlib, "gunzip", () => undefined, { times: 1 });
-  rawCall(session, Put.path, { "grpc-encoding": "gzip" }).end(body);
-  await until("the inflation", () => gunzip.mock.callCount() === 1, 5);
-  session.destroy();
-  await until("the disconnect", () => budget.users.usage.connections === 0, 5);
-  assert.ok(budget.usedBytes > MIB);
-  Reflect.apply(zlib.gunzip, zlib, gunzip.mock.calls[0]?.arguments ?? []);
-  const next = await sessionOf(t, ADMIN);
-  assert.equal(await ask(next, "Put", body), "0");
-  assert.match(await ask(next, "Put", body.fill(0, body.length - 8)), /^13 .*not valid gzip/u);
-});
+budgetTest(
+  "a large gzip request is inflated off the main thread, and counts against the budget until inflated",
+  async (t) => {
+    const zlib = process.getBuiltinModule("node:zlib");
+    const session = await sessionOf(t, ADMIN);
+    const body = zipped(Put.request.frame({ key, value: randomBytes(MIB / 4) }).subarray(5));
+    const gunzip = t.mock.method(zlib, "gunzip", () => undefined, { times: 1 });
+    rawCall(session, Put.path, { "grpc-encoding": "gzip" }).end(body);
+    await until("the inflation", () => gunzip.mock.callCount() === 1, 5);
+    session.destroy();
+    await until("the disconnect", () => budget.users.usage.connections === 0, 5);
+    assert.ok(budget.usedBytes > MIB);
+    Reflect.apply(zlib.gunzip, zlib, gunzip.mock.calls[0]?.arguments ?? []);
+    const next = await sessionOf(t, ADMIN);
+    assert.equal(await ask(next, "Put", body), "0");
+    assert.match(await ask(next, "Put", body.fill(0, body.length - 8)), /^13 .*not valid gzip/u);
+  },
+);
 
 budgetTest("large writes from many connections wait for memory, and all succeed", async (t) => {
   const clients = times(24, () => clientOf(t));
@@ -202,7 +205,7 @@ budgetTest("large writes from many connections wait for memory, and all succeed"
 });
 
 budgetTest(
-  "a connection whose calls buffer more than the budget is closed, and no other",
+  "only the connection whose calls buffer more than the memory budget is closed",
   async (t) => {
     const [session, other] = [await sessionOf(t, ADMIN), clientOf(t, tokens.bob)];
     await other.call("Put", { key });
@@ -217,7 +220,7 @@ budgetTest(
 );
 
 budgetTest(
-  "with the budget full, a connection can renew, delete and cancel, and is told the limit",
+  "with the memory budget full, puts fail but lease renewals, deletes and watch cancellations succeed",
   async (t) => {
     const client = clientOf(t, tokens.alice);
     const { id } = await client.call("LeaseGrant", { ttl: 600 });
@@ -252,7 +255,7 @@ budgetTest(
 );
 
 budgetTest(
-  "a stranger that does not read is not read either, and takes nothing from users",
+  "an unauthenticated client that does not read replies gets backpressure, and uses none of the users' budget",
   async (t) => {
     const session = await sessionOf(t, STRANGER, { initialWindowSize: 0 });
     const requests = Buffer.concat(
@@ -268,97 +271,112 @@ budgetTest(
   },
 );
 
-budgetTest("a stranger that floods the node with tiny frames is disconnected", async (t) => {
-  const { hostname: host, port } = new URL(`https://${endpoint}`);
-  // Otherwise its deadline would close it.
-  t.mock.method(LoginDeadlines.prototype, "add", () => undefined);
-  const socket = connectTls({ ...STRANGER, host, port: Number(port) }).on("error", () => undefined);
-  t.after(() => socket.destroy());
-  const closed = new Promise((resolve) => socket.resume().once("close", resolve));
-  const frame = (type: number, flags: number, stream: number, ...body: number[]): Buffer =>
-    Buffer.of(0, 0, body.length, type, flags, 0, 0, 0, stream, ...body);
-  // POST, https, the authority x and the path /v3/watch, and then spaces.
-  const headers = [0x83, 0x87, 1, 1, 0x78, 4, 9, ...Buffer.from("/v3/watch")];
-  const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-  socket.write(Buffer.concat([preface, frame(4, 0, 0), frame(1, 4, 1, ...headers)]));
-  await until("the call", () => budget.strangers.usage.watches > 0, 5);
-  socket.write(Buffer.concat(times(20_000, () => frame(0, 0, 1, 0x20))));
-  await closed;
-});
-
-budgetTest("a flood of input that Node.js handles by itself ends the connection", async (t) => {
-  const { hostname: host, port } = new URL(`https://${endpoint}`);
-  t.mock.method(LoginDeadlines.prototype, "add", () => undefined);
-  const http2 = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0");
-  const windowUpdate = Buffer.of(0, 0, 4, 8, 0, 0, 0, 0, 0, 0, 0, 0, 1);
-  for (const [tls, start, flood] of [
-    [STRANGER, http2, Buffer.alloc(13 * 20_000, windowUpdate)],
-    [ADMIN, http2, Buffer.alloc(13 * MIB, windowUpdate)],
-    [STRANGER, "GET /livez HTTP/1.1\r\n\r\n", Buffer.alloc(MIB, "\r\n")],
-  ] as const) {
-    const socket = connectTls({ ...tls, host, port: Number(port) }).on("error", () => undefined);
+budgetTest(
+  "an unauthenticated client that floods the node with tiny frames is disconnected",
+  async (t) => {
+    const { hostname: host, port } = new URL(`https://${endpoint}`);
+    // Otherwise its deadline would close it.
+    t.mock.method(LoginDeadlines.prototype, "add", () => undefined);
+    const socket = connectTls({ ...STRANGER, host, port: Number(port) }).on(
+      "error",
+      () => undefined,
+    );
     t.after(() => socket.destroy());
-    socket.write(start);
-    await once(socket, "data");
-    socket.resume().write(flood);
-    await until("the disconnect", () => socket.destroyed, 10);
-  }
-});
-
-budgetTest("large puts with an expired token get their status, on both protocols", async (t) => {
-  const added = t.mock.method(LoginDeadlines.prototype, "add");
-  const session = await sessionOf(t, STRANGER);
-  const body = Put.request.frame({ key, value: Buffer.alloc(MIB) });
-  const statuses = await Promise.all(times(100, () => ask(session, "Put", body, "a.b.c")));
-  assert.deepEqual(new Set(statuses), new Set(["16 etcdserver: invalid auth token"]));
-  const agent = new Agent({ ...STRANGER, keepAlive: true, maxSockets: 1 });
-  t.after(() => agent.destroy());
-  for (const headers of [{ authorization: "a.b.c" }, {}, { origin: "x" }, {}]) {
-    const request = post(`https://${endpoint}/v3/kv/put`, { method: "POST", agent, headers });
-    const [response] = await once(request.end(Buffer.alloc(2 * MIB, " ")), "response");
-    assert.match((await response.toArray()).join(""), /auth token|user name|web pages/u);
-  }
-  const connections = new Set(added.mock.calls.map((call) => call.arguments[0] as ApiConnection));
-  const checks = [...connections].map(({ overhead }) => t.mock.method(overhead, "measure").mock);
-  await until("the next poll", () => checks.every((check) => check.callCount() > 0), 5);
-  assert.deepEqual(
-    [...connections].map(({ isClosed }) => isClosed),
-    [false, false],
-  );
-});
-
-budgetTest("unused connections give way with GOAWAY, and a login in progress stays", async (t) => {
-  const hashes = t.mock.method(HashQueue.prototype, "add", () => undefined);
-  const credentials = METHODS.Authenticate.request.frame({ name: "alice", password: "secret" });
-  const login = ask(await sessionOf(t, STRANGER), "Authenticate", credentials);
-  await until("the login", () => hashes.mock.callCount() === 1, 5);
-  const unused = await sessionOf(t, STRANGER);
-  const goaway = once(unused, "goaway");
-  const [host = assert.fail()] = budget.strangers.users.values();
-  const filler = budget.open(host.owner, () => undefined);
-  t.after(() => filler.close());
-  filler.charge("connections", (5 / 8) * budget.strangers.capacityBytes - host.usage.connections);
-  const findRoom = t.mock.method(LoginDeadlines.prototype, "findRoom");
-  const displaces = async (): Promise<boolean> => {
-    findRoom.mock.resetCalls();
-    const late = await sessionOf(t, STRANGER);
-    // Only a call takes another connection's place. Otherwise reconnecting clients would never rest.
-    assert.equal(findRoom.mock.callCount(), 0);
-    assert.equal(await ask(late, "Put", Put.request.frame({ key }), tokens.bob), "0");
-    late.destroy();
-    await until("its close", () => usageOf("user bob") === undefined, 5);
-    return findRoom.mock.calls[0]?.result === true;
-  };
-  await until("the end of the unused connection's grace period", displaces, 200);
-  assert.deepEqual((await goaway).slice(0, 2), [0, 0]);
-  const { this: queue, arguments: job } = hashes.mock.calls[0] ?? assert.fail();
-  hashes.mock.restore();
-  (queue as HashQueue).add(...(job as Parameters<HashQueue["add"]>));
-  assert.equal(await login, "0");
-});
+    const closed = new Promise((resolve) => socket.resume().once("close", resolve));
+    const frame = (type: number, flags: number, stream: number, ...body: number[]): Buffer =>
+      Buffer.of(0, 0, body.length, type, flags, 0, 0, 0, stream, ...body);
+    // POST, https, the authority x and the path /v3/watch, and then spaces.
+    const headers = [0x83, 0x87, 1, 1, 0x78, 4, 9, ...Buffer.from("/v3/watch")];
+    const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+    socket.write(Buffer.concat([preface, frame(4, 0, 0), frame(1, 4, 1, ...headers)]));
+    await until("the call", () => budget.strangers.usage.watches > 0, 5);
+    socket.write(Buffer.concat(times(20_000, () => frame(0, 0, 1, 0x20))));
+    await closed;
+  },
+);
 
 budgetTest(
-  "a connection is a stranger's until it logs in, and again once its user is deleted",
+  "a flood of HTTP/2 window updates or empty HTTP/1 lines closes the connection",
+  async (t) => {
+    const { hostname: host, port } = new URL(`https://${endpoint}`);
+    t.mock.method(LoginDeadlines.prototype, "add", () => undefined);
+    const http2 = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0");
+    const windowUpdate = Buffer.of(0, 0, 4, 8, 0, 0, 0, 0, 0, 0, 0, 0, 1);
+    for (const [tls, start, flood] of [
+      [STRANGER, http2, Buffer.alloc(13 * 20_000, windowUpdate)],
+      [ADMIN, http2, Buffer.alloc(13 * MIB, windowUpdate)],
+      [STRANGER, "GET /livez HTTP/1.1\r\n\r\n", Buffer.alloc(MIB, "\r\n")],
+    ] as const) {
+      const socket = connectTls({ ...tls, host, port: Number(port) }).on("error", () => undefined);
+      t.after(() => socket.destroy());
+      socket.write(start);
+      await once(socket, "data");
+      socket.resume().write(flood);
+      await until("the disconnect", () => socket.destroyed, 10);
+    }
+  },
+);
+
+budgetTest(
+  "large puts with an invalid token get an auth error and keep their connection, over gRPC and JSON",
+  async (t) => {
+    const added = t.mock.method(LoginDeadlines.prototype, "add");
+    const session = await sessionOf(t, STRANGER);
+    const body = Put.request.frame({ key, value: Buffer.alloc(MIB) });
+    const statuses = await Promise.all(times(100, () => ask(session, "Put", body, "a.b.c")));
+    assert.deepEqual(new Set(statuses), new Set(["16 etcdserver: invalid auth token"]));
+    const agent = new Agent({ ...STRANGER, keepAlive: true, maxSockets: 1 });
+    t.after(() => agent.destroy());
+    for (const headers of [{ authorization: "a.b.c" }, {}, { origin: "x" }, {}]) {
+      const request = post(`https://${endpoint}/v3/kv/put`, { method: "POST", agent, headers });
+      const [response] = await once(request.end(Buffer.alloc(2 * MIB, " ")), "response");
+      assert.match((await response.toArray()).join(""), /auth token|user name|web pages/u);
+    }
+    const connections = new Set(added.mock.calls.map((call) => call.arguments[0] as ApiConnection));
+    const checks = [...connections].map(({ overhead }) => t.mock.method(overhead, "measure").mock);
+    await until("the next poll", () => checks.every((check) => check.callCount() > 0), 5);
+    assert.deepEqual(
+      [...connections].map(({ isClosed }) => isClosed),
+      [false, false],
+    );
+  },
+);
+
+budgetTest(
+  "under memory pressure, an idle unauthenticated connection gets GOAWAY, but a login in progress is kept",
+  async (t) => {
+    const hashes = t.mock.method(HashQueue.prototype, "add", () => undefined);
+    const credentials = METHODS.Authenticate.request.frame({ name: "alice", password: "secret" });
+    const login = ask(await sessionOf(t, STRANGER), "Authenticate", credentials);
+    await until("the login", () => hashes.mock.callCount() === 1, 5);
+    const unused = await sessionOf(t, STRANGER);
+    const goaway = once(unused, "goaway");
+    const [host = assert.fail()] = budget.strangers.users.values();
+    const filler = budget.open(host.owner, () => undefined);
+    t.after(() => filler.close());
+    filler.charge("connections", (5 / 8) * budget.strangers.capacityBytes - host.usage.connections);
+    const findRoom = t.mock.method(LoginDeadlines.prototype, "findRoom");
+    const displaces = async (): Promise<boolean> => {
+      findRoom.mock.resetCalls();
+      const late = await sessionOf(t, STRANGER);
+      // Only a call takes another connection's place. Otherwise reconnecting clients would never rest.
+      assert.equal(findRoom.mock.callCount(), 0);
+      assert.equal(await ask(late, "Put", Put.request.frame({ key }), tokens.bob), "0");
+      late.destroy();
+      await until("its close", () => usageOf("user bob") === undefined, 5);
+      return findRoom.mock.calls[0]?.result === true;
+    };
+    await until("the end of the unused connection's grace period", displaces, 200);
+    assert.deepEqual((await goaway).slice(0, 2), [0, 0]);
+    const { this: queue, arguments: job } = hashes.mock.calls[0] ?? assert.fail();
+    hashes.mock.restore();
+    (queue as HashQueue).add(...(job as Parameters<HashQueue["add"]>));
+    assert.equal(await login, "0");
+  },
+);
+
+budgetTest(
+  "a connection counts as unauthenticated until it logs in, and again once its user is deleted",
   async (t) => {
     const token = await addUser("carol");
     const added = t.mock.method(LoginDeadlines.prototype, "add");
@@ -380,7 +398,7 @@ budgetTest(
 );
 
 budgetTest(
-  "near its deadline, a probe's connection is closed by a reply, and not under a request",
+  "near the login deadline, a health probe's connection is closed after a reply, never during a request",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const agent = new Agent({ ...STRANGER, keepAlive: true });

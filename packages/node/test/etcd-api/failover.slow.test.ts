@@ -46,7 +46,7 @@ async function putWithoutReply(leader: number, key: string): Promise<{ put: Prom
   return { put };
 }
 
-test("etcd writes: hundreds at every endpoint ride out the leader's death, each applied once", async () => {
+test("etcd writes: hundreds of concurrent writes are each applied once across a leader crash", async () => {
   const leader = await cluster.leader();
   const write = (round: number, offset: number): Promise<number>[] =>
     Array.from({ length: 200 }, async (_unused, at) => {
@@ -71,7 +71,7 @@ test("etcd writes: hundreds at every endpoint ride out the leader's death, each 
   await cluster.restart(leader);
 });
 
-test("etcd writes: one whose reply died with the leader is answered, and not applied again", async () => {
+test("etcd writes: a write whose reply was lost in a leader crash is answered without being applied again", async () => {
   const leader = await cluster.leader();
   const [client, name] = [clientAt(leader, 1), bytes("lock")];
   const [first, second] = [await grant(client), await grant(client)];
@@ -92,7 +92,7 @@ test("etcd writes: one whose reply died with the leader is answered, and not app
   await cluster.restart(leader);
 });
 
-test("etcd writes: one in doubt times out if its session is gone, and others get a new session", async () => {
+test("etcd writes: an in-doubt write times out if its session was evicted, and later writes get a new session", async () => {
   const leader = await cluster.leader();
   await clientAt(leader, 2).call("Put", pair("before"));
   const { put } = await putWithoutReply(leader, "doubt");
@@ -110,7 +110,7 @@ test("etcd writes: one in doubt times out if its session is gone, and others get
   await cluster.restart(leader);
 });
 
-test("etcd reads: a serializable one at a follower that lags sees the writes that it has answered", async () => {
+test("etcd reads: a serializable read at a lagging follower sees the writes that this follower acknowledged", async () => {
   const leader = await cluster.leader();
   const client = clientAt(leader, 1);
   await client.call("Put", pair("lag", "old"));
@@ -130,7 +130,7 @@ test("etcd reads: a serializable one at a follower that lags sees the writes tha
   assert.deepEqual([text(reply.kvs[0]?.value), revisionOf(reply)], ["new", revision]);
 });
 
-test("etcd Lock: an abandoned call whose write lands after its retry leaves the key alone", async () => {
+test("etcd Lock: a cancelled call whose write arrives after its retry does not delete the retry's key", async () => {
   const leader = await cluster.leader();
   const [slow, quick, name] = [clientAt(leader, 1), clientAt(leader, 2), bytes("late")];
   const [held, lease, other] = [await grant(slow), await grant(slow), await grant(slow)];

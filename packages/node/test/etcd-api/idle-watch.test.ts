@@ -91,7 +91,7 @@ class CompactedStore extends WatchedStore {
   }
 }
 
-test("Watch: an idle watch resumes below an automatic compaction, but not below a client's", () => {
+test("Watch: an idle watch can resume from before an automatic compaction, but not from before a manual compaction", () => {
   const store = new CompactedStore();
   store.put("config");
   store.age();
@@ -111,7 +111,7 @@ test("Watch: an idle watch resumes below an automatic compaction, but not below 
   assert.deepEqual(store.resume("config", 4), ["6 put config"]);
 });
 
-test("Watch: a snapshot from before store level 7 proves nothing about compacted revisions", () => {
+test("Watch: after loading a snapshot older than store level 7, a watch from a compacted revision is cancelled", () => {
   const store = new CompactedStore(6);
   store.age();
   assert.deepEqual(store.resume("a", 2), []);
@@ -119,7 +119,7 @@ test("Watch: a snapshot from before store level 7 proves nothing about compacted
   assert.deepEqual(store.resume("a", 2), ["compacted"]);
 });
 
-test("Watch: many deletes are summarized in bounded memory, at no cost to other prefixes", () => {
+test("Watch: many compacted deletes are tracked in bounded memory, without cancelling watches on other prefixes", () => {
   const store = new CompactedStore();
   const locks = times(3 * SPANS_MAX, (at) => `l/${(at * 7919) % 100_003}`);
   const services = ["services/eu/a/1", "services/eu/c/1"];
@@ -144,7 +144,7 @@ test("Watch: many deletes are summarized in bounded memory, at no cost to other 
   }
 });
 
-test("Watch: a large idle range is checked in steps, and a change during the check is not lost", () => {
+test("Watch: resuming a large range after compaction scans in steps, and misses no change made during the scan", () => {
   const store = new CompactedStore();
   store.fill("k/", 30_000);
   const start = store.machine.revision + 1;
@@ -188,7 +188,7 @@ test("Watch: watches of large ranges catch up while the store compacts, with one
   assert.ok(workOf(times(20, (at) => `k/..k0${at}`)) < 30 * alone);
 });
 
-test("Watch: with prev_kv, a compacted put is rebuilt without it, and a compacted delete cancels", () => {
+test("Watch: a prev_kv watch gets a compacted put without its previous value, and a compacted delete cancels it", () => {
   const store = new CompactedStore();
   for (const key of ["a", "b", "b"]) store.put(key);
   store.delete("a");
@@ -199,7 +199,7 @@ test("Watch: with prev_kv, a compacted put is rebuilt without it, and a compacte
   assert.deepEqual(store.resume("a", 5), ["5 delete a"]);
 });
 
-test("Watch: deletes under one prefix leave other prefixes exact, whatever the shape of the keys", () => {
+test("Watch: the summary of compacted deletes does not cover unrelated prefixes, for common key layouts", () => {
   const shapes: [churn: (id: string, at: number) => string[], quiet: string][] = [
     [(id) => ["spec", "status", "owner"].map((name) => `/jobs/${id}/${name}`), "/"],
     [(id, at) => [`/registry/pods/ns-${at % 900}/web-${id}`], "/registry/"],
@@ -264,7 +264,7 @@ class History {
   }
 }
 
-test("Watch: on generated histories, a resumed watch gets every event or is cancelled, and an idle one is never cancelled", () => {
+test("Watch: on random histories, a resumed watch gets every event or is cancelled, and idle watches survive", () => {
   const seen = { idle: 0, rebuilt: 0, cancelled: 0 };
   for (let seed = 0; seed < sampled(40); seed++) {
     const random = new SeededRandom(`idle watch ${seed}`);
@@ -313,7 +313,7 @@ test("Watch: on generated histories, a resumed watch gets every event or is canc
   assert.ok(Math.min(...Object.values(seen)) > 100, JSON.stringify(seen));
 });
 
-test("Watch: on generated histories, watches that share slow proofs get every event or are cancelled", () => {
+test("Watch: on random histories, resumed watches that share a range scan get every event or are cancelled", () => {
   const seen = { complete: 0, cancelled: 0 };
   for (let seed = 0; seed < sampled(40); seed++) {
     const random = new SeededRandom(`shared proofs ${seed}`);

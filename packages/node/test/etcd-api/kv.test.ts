@@ -44,7 +44,7 @@ function putStep(key: string, value = ""): Init<RequestOp> {
   return { requestPut: pair(key, value) };
 }
 
-test("etcd KV: both APIs see the same records", async () => {
+test("etcd KV: the etcd API and the native API see the same records", async () => {
   await using native = new QuorateClient({
     endpoints: cluster.nativeEndpoints,
     timeoutMs: GENEROUS_MS,
@@ -66,7 +66,7 @@ test("etcd KV: a connection may begin with a burst of writes", async () => {
   assert.equal((await fresh.call("Range", { ...under("burst"), countOnly: true })).count, 60);
 });
 
-test("etcd KV: refuses requests with etcd's texts, in etcd's order", async () => {
+test("etcd KV: invalid requests get etcd's error messages, with etcd's order of checks", async () => {
   const { invalidArgument, notFound, outOfRange } = Code;
   const [key, huge] = [bytes("absent"), Buffer.alloc(1536 * 1024)];
   await refuses("Put", { value: huge }, invalidArgument, "key is not provided");
@@ -113,7 +113,7 @@ test("etcd KV: refuses requests with etcd's texts, in etcd's order", async () =>
   });
 });
 
-test("etcd Txn: a step's header has the old revision until the first change", async () => {
+test("etcd Txn: each operation's header has the old revision until the transaction's first write", async () => {
   const before = revisionOf(await client.call("Put", pair("txn/a", "1")));
   const read = { requestRange: under("txn") };
   const nothing = { requestDeleteRange: { key: bytes("txn/none") } };
@@ -137,7 +137,7 @@ test("etcd Txn: a step's header has the old revision until the first change", as
   assert.deepEqual([reply.succeeded, last?.responseRange?.count], [true, 2]);
 });
 
-test("etcd Txn: one that has only ranges does not use the log", async () => {
+test("etcd Txn: a read-only transaction appends nothing to the log", async () => {
   const revision = revisionOf(await client.call("Put", pair("reads/a", "1")));
   const before = cluster.servers[0]?.status().lastLogIndex ?? 0;
   const success = [{ requestRange: under("reads") }, { requestRange: { key: bytes("reads/b") } }];
@@ -149,7 +149,7 @@ test("etcd Txn: one that has only ranges does not use the log", async () => {
   assert.ok((cluster.servers[0]?.status().lastLogIndex ?? Infinity) < before + 20);
 });
 
-test("etcd Range: a range of many parts is one reply, counted and sorted as a whole", async () => {
+test("etcd Range: a large range that is read in batches gives one reply, counted and sorted as a whole", async () => {
   const KEYS = 21_000;
   const keyOf = (at: number): string => `big/${String(at).padStart(5, "0")}`;
   // 7919 is a prime, so the values are a permutation.
@@ -245,7 +245,7 @@ test("etcd Lease: is granted, listed and revoked with its keys", async () => {
   }
 });
 
-test("etcd LeaseKeepAlive: answers every request in order, also after the client's last", async () => {
+test("etcd LeaseKeepAlive: answers every request in order, even after the client half-closes the stream", async () => {
   const leases = [await grant(client, 500), null, "dead", await grant(client, 700)];
   const sent = Array.from({ length: 3000 }, (_unused, at) => leases[at % 4] ?? null);
   const stream = client.stream("LeaseKeepAlive");

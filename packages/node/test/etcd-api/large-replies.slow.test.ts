@@ -67,7 +67,7 @@ async function stalled(
 
 await fill(client, 1);
 
-test("large replies: a client that stops reading holds a slice, and then gets its revision", async (t) => {
+test("large replies: a stalled Range buffers little, and returns its original revision despite a compaction", async (t) => {
   const calls = await Promise.all(
     times(8, async () => stalled(await rawSession(t, endpoint), under("k"))),
   );
@@ -83,7 +83,7 @@ test("large replies: a client that stops reading holds a slice, and then gets it
   await untilReleased();
 });
 
-test("large replies: a stream that is not read holds a slice, and outlasts a compaction", async (t) => {
+test("large replies: a stalled RangeStream buffers little, and completes despite a compaction", async (t) => {
   await fill(client, 3);
   const session = await rawSession(t, endpoint);
   const [call, cancelled] = [
@@ -107,7 +107,7 @@ test("large replies: a stream that is not read holds a slice, and outlasts a com
   await untilReleased();
 });
 
-test("large replies: a read-only transaction may return more than the budget, also in JSON", async () => {
+test("large replies: a read-only transaction may return more than the memory budget, over gRPC and JSON", async () => {
   const { responses } = await client.call("Txn", {
     success: times(5, () => ({ requestRange: under("k") })),
   });
@@ -133,7 +133,7 @@ test("large replies: a read-only transaction may return more than the budget, al
   await untilReleased();
 });
 
-test("large replies: more gets of large values than fit in the budget wait for each other", async () => {
+test("large replies: concurrent gets that together exceed the memory budget are queued, and all succeed", async () => {
   await client.call("Put", { key: bytes("medium"), value: Buffer.alloc(300_000) });
   const get = async (): Promise<number | undefined> =>
     (await client.call("Range", { key: bytes("medium") })).kvs[0]?.value.length;
@@ -144,7 +144,7 @@ test("large replies: more gets of large values than fit in the budget wait for e
   await untilReleased();
 });
 
-test("large replies: the keys of a lease are listed as far as the budget could ever hold them", async () => {
+test("large replies: LeaseTimeToLive lists a lease's keys unless they can never fit in the memory budget", async () => {
   const lease = await grant(client);
   const attach = async (from: number, batches: number): Promise<void> => {
     for (let batch = from; batch < from + batches; batch++) {
@@ -170,7 +170,7 @@ test("large replies: the keys of a lease are listed as far as the budget could e
   await untilReleased();
 });
 
-test("large replies: the records of a delete outlast a compaction, and do not count against the budget", async (t) => {
+test("large replies: a delete's prev_kvs survive a compaction, and do not count against the memory budget", async (t) => {
   await fill(client, 5);
   const call = rawCall(await rawSession(t, endpoint), "/etcdserverpb.KV/DeleteRange");
   await once(call.end(DeleteRangeRequest.frame({ ...under("k"), prevKv: true })), "response");
@@ -202,7 +202,7 @@ async function readerOf(
   };
 }
 
-test("large replies: a delete whose records are cut says that it took effect", async (t) => {
+test("large replies: if a delete's reply is aborted midway, the error says that the delete took effect", async (t) => {
   const { session, revoke } = await readerOf(t, 7);
   const call = rawCall(session, "/etcdserverpb.KV/DeleteRange");
   await once(call.end(DeleteRangeRequest.frame({ ...under("k"), prevKv: true })), "response");
@@ -210,7 +210,7 @@ test("large replies: a delete whose records are cut says that it took effect", a
   assert.match(await statusOf(call), /^15 quorate: the delete took effect at revision \d+, but/u);
 });
 
-test("large replies: a revoked permission cuts a reply in a way that its client notices", async (t) => {
+test("large replies: revoking a permission aborts a reply in progress with an error", async (t) => {
   const { session, revoke } = await readerOf(t);
   const call = await stalled(session, under("k"));
   const posted = session.request({ ":method": "POST", ":path": "/v3/kv/range" });

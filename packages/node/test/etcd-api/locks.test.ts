@@ -37,7 +37,7 @@ async function queueUp(name: string, given?: string): Promise<Waiter> {
   return { lease, key, locked, cancel: () => abort.abort() };
 }
 
-test("etcd Lock: waiters get it one at a time, in order", async () => {
+test("etcd Lock: waiters acquire the lock one at a time, in order", async () => {
   const waiters: Waiter[] = [];
   for (let count = 0; count < 4; count++) waiters.push(await queueUp("order"));
   let unlockedAt = 0;
@@ -49,7 +49,7 @@ test("etcd Lock: waiters get it one at a time, in order", async () => {
   }
 });
 
-test("etcd Lock: a waiter whose lease has ended fails at once, and does not let the next one pass", async () => {
+test("etcd Lock: a waiter whose lease is revoked fails at once, and the next waiter still waits for the holder", async () => {
   const [holder, doomed, last] = [
     await queueUp("dead"),
     await queueUp("dead"),
@@ -66,14 +66,14 @@ test("etcd Lock: a waiter whose lease has ended fails at once, and does not let 
   });
 });
 
-test("etcd Lock: a waiter whose call ends loses its key", async () => {
+test("etcd Lock: cancelling a waiting call deletes its key", async () => {
   const [holder, waiter] = [await queueUp("cancel"), await queueUp("cancel")];
   waiter.cancel();
   await until("the key is withdrawn", async () => (await get(client, waiter.key)) === undefined, 2);
   assert.deepEqual(keysOf(await client.call("Range", under("cancel"))), [holder.key]);
 });
 
-test("etcd Lock: a call that ends late does not withdraw the key of its retry", async () => {
+test("etcd Lock: a call that is cancelled after its retry started does not delete the retry's key", async () => {
   const [holder, first] = [await queueUp("retry"), await queueUp("retry")];
   const other = await queueUp("retry");
   const retry = await queueUp("retry", first.lease);
@@ -86,7 +86,7 @@ test("etcd Lock: a call that ends late does not withdraw the key of its retry", 
   assert.equal(text((await (await queueUp("retry", first.lease)).locked).key), first.key);
 });
 
-test("etcd Lock: names the key after a signed lease, and grants one if there is none", async () => {
+test("etcd Lock: the key contains the lease ID in signed hex, and a call without a lease is granted one", async () => {
   await client.call("LeaseGrant", { id: "fffffffffffffff6", ttl: 600 });
   const signed = await client.call("Lock", { name: bytes("signed"), lease: "fffffffffffffff6" });
   assert.equal(text(signed.key), "signed/-a");

@@ -75,7 +75,7 @@ test("users and roles can be changed through a follower, with etcd's errors", as
   assert.equal((await clientOf(0).call("AuthStatus", {})).enabled, true);
 });
 
-test("a token wins over the certificate, which names the user without one", async () => {
+test("an auth token takes precedence over the client certificate in identifying the user", async () => {
   const client = clientOf(0, ADMIN);
   await client.authenticate("alice", "first");
   await assert.rejects(client.call("UserList", {}), { code: Code.permissionDenied });
@@ -92,7 +92,7 @@ test("a token wins over the certificate, which names the user without one", asyn
   await assert.rejects(unknown.call("Range", { key }), { code: Code.permissionDenied });
 });
 
-test("a token and its watch end with the password, and do not return with the user's name", async () => {
+test("a password change invalidates the user's token and watch, and recreating the user does not revive the token", async () => {
   const [admin, bob] = [clientOf(0, ADMIN), clientOf(1)];
   await addShopper(admin, "bob");
   await bob.authenticate("bob", "first");
@@ -115,7 +115,7 @@ test("a token and its watch end with the password, and do not return with the us
   await bob.call("Put", { key });
 });
 
-test("a change records its caller, whichever member forwards it", async (t) => {
+test("key history records the user who made a write, whichever member forwarded the write", async (t) => {
   const named = Buffer.from("shop/named");
   for (const index of [0, 1, 2]) {
     const client = clientOf(index, ADMIN);
@@ -147,7 +147,7 @@ test("a node's certificate names the hosts that etcd's clients verify", async ()
   assert.deepEqual(members[0]?.clientUrls, ["https://db.example:2379"]);
 });
 
-test("a token works on every member after its issuer has died, until that one is removed", async () => {
+test("an auth token stays valid on all members after the issuing member dies, until that member is removed", async () => {
   await clientOf(0, ADMIN).call("UserGrantRole", { user: "alice", role: "operator" });
   const leader = await cluster.leader();
   const first = clientOf(leader);

@@ -7,7 +7,7 @@ import { doing, first, keyAt, put, read, times } from "../limits/operations.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 
-test("max-txn-ops: a client that cannot decode a long reply gets an error, and keeps its connection", async () => {
+test("max-txn-ops: a reply too large for the client to decode becomes an error, and the connection stays open", async () => {
   await using cluster = await startEtcdCluster({
     size: 1,
     configure: (config) => ({

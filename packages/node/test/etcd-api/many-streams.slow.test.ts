@@ -39,7 +39,7 @@ for (const [name, request] of [
   ["Watch", CREATE],
   ["LeaseKeepAlive", prefixOf(0)],
 ] as const) {
-  test(`a burst of ${name} streams is refused beyond the budget, and puts go on`, async (t) => {
+  test(`${name} streams beyond the memory budget are rejected, and puts on the same connection still succeed`, async (t) => {
     t.mock.method(process, "constrainedMemory", () => 512 * MIB);
     const settings = { "store-max-bytes": 64 * MIB };
     await using cluster = await startEtcdCluster({ size: 1, settings });

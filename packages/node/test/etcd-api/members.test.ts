@@ -41,7 +41,7 @@ test("all members list the same ids and URLs, and Status names the leader by its
   }
 });
 
-test("HashKV is equal on all members, and depends on every part of a long range", async () => {
+test("HashKV is equal on all members, and changes with every write to a large key range", async () => {
   const client = await follower();
   const put = async (name: string): Promise<number> => {
     const { header } = await client.call("Put", {
@@ -79,7 +79,7 @@ test("Hash is equal on all members, and changes only with the keys", async () =>
   assert.notEqual((await client.call("Hash", {})).hash, before);
 });
 
-test("Status has the fields of etcd 3.6, and no version is a target for a downgrade", async () => {
+test("Status has the fields of etcd 3.6, and Downgrade rejects any target version", async () => {
   const client = await follower();
   const { storageVersion, dbSizeQuota, downgradeInfo } = await client.call("Status", {});
   assert.deepEqual(
@@ -94,7 +94,7 @@ test("Status has the fields of etcd 3.6, and no version is a target for a downgr
   assert.equal((await client.call("Downgrade", { action: 2 })).version, "3.7");
 });
 
-test("Snapshot sends a backup of a size that etcdctl accepts, and a cancelled one is released", async () => {
+test("Snapshot streams a backup whose size etcdctl accepts, and cancelling the stream releases it", async () => {
   const client = await follower();
   // A node sends only two at a time.
   for (let round = 0; round < 3; round++) {
@@ -116,7 +116,7 @@ test("Snapshot sends a backup of a size that etcdctl accepts, and a cancelled on
   assert.equal(remaining.indexOf(0), remaining.length - 1);
 });
 
-test("a full store raises NOSPACE, which ends with its cause", async () => {
+test("a full store raises the NOSPACE alarm, which clears by itself once space is freed", async () => {
   const client = at(await cluster.leader());
   const key = Buffer.from("large");
   const alarms = async () => (await client.call("Alarm", {})).alarms.map(({ alarm }) => alarm);
@@ -159,7 +159,7 @@ test("without TLS, passwords and authentication are refused with the reason", as
   assert.equal((await withToken.call("AuthStatus", {})).enabled, false);
 });
 
-test("MoveLeader works through a follower, and again with no effect", async () => {
+test("MoveLeader works through a follower, and is idempotent", async () => {
   const target = (await cluster.leader()) + 1;
   const targetId = (await at(target).call("Status", {})).header?.memberId ?? null;
   for (let round = 0; round < 2; round++) await at(target + 1).call("MoveLeader", { targetId });

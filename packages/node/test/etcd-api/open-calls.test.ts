@@ -4,7 +4,7 @@ import type { MethodName } from "@quorate/wire/etcd";
 import { type OpenCall, OpenCalls } from "../../src/api/etcd/transport/calls/open-calls.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
-test("etcd API: a stream that needs a leader can be reopened during an election, but not at a member that is cut off", () => {
+test("etcd API: a require-leader stream is admitted during an election, but not after a long time without a leader", () => {
   const clock = new SimClock();
   let hasLeader = false;
   const calls = new OpenCalls({ clock, electionTimeoutMs: 300, hasLeader: () => hasLeader });
@@ -36,7 +36,7 @@ test("etcd API: a stream that needs a leader can be reopened during an election,
   }
 });
 
-test("etcd API: a stuck member ends and refuses watches, but serves writes and keep-alives", () => {
+test("etcd API: a member that has stopped applying ends and rejects watches, but admits writes and keep-alives", () => {
   const calls = new OpenCalls({
     clock: new SimClock(),
     electionTimeoutMs: 300,

@@ -6,7 +6,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const PATIENT = { timeoutMs: 120_000 };
 
-test("etcd API: the cluster's own compaction ends no idle watch, and fails no client's compaction", async () => {
+test("etcd API: automatic compaction neither cancels an idle watch nor fails a client's Compact at an older revision", async () => {
   const settings = { "history-ms": "0", "history-revisions": "1" };
   await using cluster = await startEtcdCluster({ size: 1, settings });
   const [key, busy] = [Buffer.from("idle"), Buffer.from("busy")];

@@ -115,86 +115,98 @@ test("permissions on etcd's API", async (t) => {
     await admin.call("Put", { key, lease: LEASE });
   };
 
-  await t.test("each method is allowed to the callers of its native request", async () => {
-    for (const [caller, tls] of callers) {
-      using client = new EtcdClient(endpoint, { tls });
-      const refusal = caller === "anonymous" ? "user name is empty" : "permission denied";
-      const isRoot = caller === "root" || caller === "admin";
-      const isNode = caller === "member" || caller === "stranger";
-      await attachKey();
-      for (const method of NAMES) {
-        const [need] = CALLS[method];
-        const isAllowed =
-          need === "open" ||
-          (need === "anyClient"
-            ? !isNode
-            : isRoot || [need].flat().every((type) => ALLOWED[type].includes(caller)));
-        const found = await verdict(client, method);
-        assert.equal(found, isAllowed ? "allowed" : refusal, `${method} from ${caller}`);
-        if (!isAllowed) continue;
-        if (method === "AuthDisable") await admin.call("AuthEnable", {});
-        if (method === "DeleteRange" || method === "LeaseRevoke") await attachKey();
+  await t.test(
+    "each etcd method requires the same permission as the equivalent native request",
+    async () => {
+      for (const [caller, tls] of callers) {
+        using client = new EtcdClient(endpoint, { tls });
+        const refusal = caller === "anonymous" ? "user name is empty" : "permission denied";
+        const isRoot = caller === "root" || caller === "admin";
+        const isNode = caller === "member" || caller === "stranger";
+        await attachKey();
+        for (const method of NAMES) {
+          const [need] = CALLS[method];
+          const isAllowed =
+            need === "open" ||
+            (need === "anyClient"
+              ? !isNode
+              : isRoot || [need].flat().every((type) => ALLOWED[type].includes(caller)));
+          const found = await verdict(client, method);
+          assert.equal(found, isAllowed ? "allowed" : refusal, `${method} from ${caller}`);
+          if (!isAllowed) continue;
+          if (method === "AuthDisable") await admin.call("AuthEnable", {});
+          if (method === "DeleteRange" || method === "LeaseRevoke") await attachKey();
+        }
       }
-    }
-  });
+    },
+  );
 
-  await t.test("what a request also reads or writes needs permission too", async () => {
-    const tls = await cluster.addUser("blind");
-    const other = Buffer.from("other");
-    await admin.call("RoleAdd", { name: "blind" });
-    await admin.call("RoleGrantPermission", { name: "blind", perm: { permType: 1, key: other } });
-    await admin.call("UserGrantRole", { user: "blind", role: "blind" });
-    using blind = new EtcdClient(endpoint, { tls });
-    using writer = new EtcdClient(endpoint, { tls: callers.get("writer") ?? {} });
-    const nested = { failure: [{ requestTxn: { success: [{ requestPut: { key: other } }] } }] };
-    assert.equal(await verdict(blind, "Put", { key: other }), "allowed");
-    const found = [
-      await verdict(blind, "Put", { key: other, prevKv: true }),
-      await verdict(blind, "Put", { key: other, lease: LEASE }),
-      await verdict(blind, "DeleteRange", { key: other, prevKv: true }),
-      await verdict(blind, "Txn", { compare: [{ key: other }] }),
-      await verdict(blind, "Txn", { success: [{ requestPut: { key: other, prevKv: true } }] }),
-      await verdict(writer, "Txn", nested),
-      await verdict(writer, "Txn", { failure: [{ requestRange: { key: other } }] }),
-      await verdict(writer, "Txn", {
-        compare: [{ key }],
-        failure: [{ requestTxn: { compare: [{ key: other }] } }],
-      }),
-      await verdict(writer, "RangeStream", { key, rangeEnd: Buffer.of(0) }),
-      await verdict(writer, "Range", { key, rangeEnd: Buffer.of(0), countOnly: true }),
-      await verdict(writer, "Watch", { createRequest: { key, rangeEnd: Buffer.of(0) } }),
-      await verdict(writer, "Alarm", { action: 2 }),
-    ];
-    assert.deepEqual(
-      found,
-      found.map(() => "permission denied"),
-    );
-    assert.deepEqual((await blind.call("UserGet", { name: "blind" })).roles, ["blind"]);
-    assert.equal((await blind.call("RoleGet", { role: "blind" })).perm.length, 1);
-  });
+  await t.test(
+    "indirect access through prev_kv, leases, compares or nested transactions also needs permission",
+    async () => {
+      const tls = await cluster.addUser("blind");
+      const other = Buffer.from("other");
+      await admin.call("RoleAdd", { name: "blind" });
+      await admin.call("RoleGrantPermission", { name: "blind", perm: { permType: 1, key: other } });
+      await admin.call("UserGrantRole", { user: "blind", role: "blind" });
+      using blind = new EtcdClient(endpoint, { tls });
+      using writer = new EtcdClient(endpoint, { tls: callers.get("writer") ?? {} });
+      const nested = { failure: [{ requestTxn: { success: [{ requestPut: { key: other } }] } }] };
+      assert.equal(await verdict(blind, "Put", { key: other }), "allowed");
+      const found = [
+        await verdict(blind, "Put", { key: other, prevKv: true }),
+        await verdict(blind, "Put", { key: other, lease: LEASE }),
+        await verdict(blind, "DeleteRange", { key: other, prevKv: true }),
+        await verdict(blind, "Txn", { compare: [{ key: other }] }),
+        await verdict(blind, "Txn", { success: [{ requestPut: { key: other, prevKv: true } }] }),
+        await verdict(writer, "Txn", nested),
+        await verdict(writer, "Txn", { failure: [{ requestRange: { key: other } }] }),
+        await verdict(writer, "Txn", {
+          compare: [{ key }],
+          failure: [{ requestTxn: { compare: [{ key: other }] } }],
+        }),
+        await verdict(writer, "RangeStream", { key, rangeEnd: Buffer.of(0) }),
+        await verdict(writer, "Range", { key, rangeEnd: Buffer.of(0), countOnly: true }),
+        await verdict(writer, "Watch", { createRequest: { key, rangeEnd: Buffer.of(0) } }),
+        await verdict(writer, "Alarm", { action: 2 }),
+      ];
+      assert.deepEqual(
+        found,
+        found.map(() => "permission denied"),
+      );
+      assert.deepEqual((await blind.call("UserGet", { name: "blind" })).roles, ["blind"]);
+      assert.equal((await blind.call("RoleGet", { role: "blind" })).perm.length, 1);
+    },
+  );
 
-  await t.test("a permission covers the page after its last key, and may begin there", async () => {
-    const tls = await cluster.addUser("pager");
-    const longest = "p".repeat(4096);
-    const prefix = { key: Buffer.from(longest), rangeEnd: Buffer.from(`${longest.slice(1)}q`) };
-    const later = { key: Buffer.from(`${"r".repeat(4096)}\0`), rangeEnd: Buffer.from("s") };
-    await admin.call("RoleAdd", { name: "pager" });
-    await admin.call("UserGrantRole", { user: "pager", role: "pager" });
-    for (const perm of [prefix, later]) {
-      await admin.call("RoleGrantPermission", { name: "pager", perm });
-    }
-    using pager = new EtcdClient(endpoint, { tls });
-    await pager.call("Range", { ...prefix, key: Buffer.from(`${longest}\0`) });
-    await pager.call("Range", later);
-    await admin.call("RoleRevokePermission", { role: "pager", ...later });
-    assert.equal(await verdict(pager, "Range", later), "permission denied");
-  });
+  await t.test(
+    "permissions work for ranges that start just after a maximum-length key, as in pagination",
+    async () => {
+      const tls = await cluster.addUser("pager");
+      const longest = "p".repeat(4096);
+      const prefix = { key: Buffer.from(longest), rangeEnd: Buffer.from(`${longest.slice(1)}q`) };
+      const later = { key: Buffer.from(`${"r".repeat(4096)}\0`), rangeEnd: Buffer.from("s") };
+      await admin.call("RoleAdd", { name: "pager" });
+      await admin.call("UserGrantRole", { user: "pager", role: "pager" });
+      for (const perm of [prefix, later]) {
+        await admin.call("RoleGrantPermission", { name: "pager", perm });
+      }
+      using pager = new EtcdClient(endpoint, { tls });
+      await pager.call("Range", { ...prefix, key: Buffer.from(`${longest}\0`) });
+      await pager.call("Range", later);
+      await admin.call("RoleRevokePermission", { role: "pager", ...later });
+      assert.equal(await verdict(pager, "Range", later), "permission denied");
+    },
+  );
 
-  await t.test("no method bypasses the policy", async (subtest) => {
-    subtest.mock.method(Policy.prototype, "judge", () => ({ code: "permissionDenied" }));
-    for (const method of NAMES.filter((one) => !one.startsWith("Health"))) {
-      assert.equal(await verdict(admin, method), "permission denied", method);
-    }
-    assert.equal(await verdict(admin, "Txn", {}), "permission denied");
-  });
+  await t.test(
+    "every etcd method except the health checks goes through the access policy",
+    async (subtest) => {
+      subtest.mock.method(Policy.prototype, "judge", () => ({ code: "permissionDenied" }));
+      for (const method of NAMES.filter((one) => !one.startsWith("Health"))) {
+        assert.equal(await verdict(admin, method), "permission denied", method);
+      }
+      assert.equal(await verdict(admin, "Txn", {}), "permission denied");
+    },
+  );
 });

@@ -48,7 +48,7 @@ async function ask(dial: () => Socket, request: string, tries = 3): Promise<stri
     : reply;
 }
 
-test("a client that closes its side after its request gets the reply", async () => {
+test("an HTTP client that half-closes after its request still gets the reply", async () => {
   for (const dial of [dialPlain, () => dialTls(ADMIN), () => dialTls(TLS_12)]) {
     for (const version of ["HTTP/1.0", "HTTP/1.1"]) {
       assert.match(await ask(dial, post("kv/put", '{"key":"YQ=="}', version)), /"revision"/u);
@@ -60,7 +60,7 @@ test("a client that closes its side after its request gets the reply", async () 
   }
 });
 
-test("a watch ends when its client closes its side, as in etcd", async () => {
+test("an HTTP watch ends when its client half-closes the connection, as in etcd", async () => {
   const socket = dialPlain().resume();
   socket.write(post("watch", '{"create_request":{"key":"Yg=="}}'));
   await until("the watch", () => plain.servers[0]?.status().watches === 1, 5);
@@ -68,7 +68,7 @@ test("a watch ends when its client closes its side, as in etcd", async () => {
   await until("the end of the watch", () => plain.servers[0]?.status().watches === 0, 5);
 });
 
-test("OPTIONS succeeds on any path without a login, and allows no web page", async () => {
+test("OPTIONS succeeds on any path without a login, and sends no CORS headers", async () => {
   for (const path of ["/", "/health", "/v3/kv/put", "*"]) {
     const reply = await ask(() => dialTls(STRANGER), `OPTIONS ${path} HTTP/1.0\r\n\r\n`);
     assert.match(reply, /^HTTP\/1\.1 200 /u);
@@ -76,7 +76,7 @@ test("OPTIONS succeeds on any path without a login, and allows no web page", asy
   }
 });
 
-test("a token may follow Bearer", async () => {
+test("the Authorization header accepts a token with the Bearer prefix", async () => {
   const { token } = await admin.call("Authenticate", { name: "alice", password: "first" });
   const putWith = (value: string): Promise<string> =>
     ask(
@@ -87,7 +87,7 @@ test("a token may follow Bearer", async () => {
   assert.match(await putWith("Bearer wrong"), /invalid auth token/u);
 });
 
-test("TLS 1.2: only on the etcd port, and only with forward-secret AEAD ciphers", async () => {
+test("TLS 1.2: is accepted only on the etcd port, and only with forward-secret AEAD ciphers", async () => {
   for (const refused of [
     { ...TLS_12, ...addressOf(secure.nativeEndpoints) },
     { ...TLS_12, ciphers: "ALL:!AESGCM:!CHACHA20" },

@@ -40,7 +40,7 @@ test("etcd-advertise: defaults to the node's own host, and must be reachable", (
   assert.throws(() => urlOf(undefined, "lb:80"), /etcd-listen/u);
 });
 
-test("etcd port: a taken port leaves no data, and a waiting node answers only probes", async (t) => {
+test("etcd port: a port in use fails the start without creating data, and before init only health probes work", async (t) => {
   const [local] = await localConfigs(t, 3);
   const [port] = await freePorts(1);
   const config = { ...local, etcdListen: String(port), bootstrap: false, autoJoin: true };
@@ -66,7 +66,7 @@ test("etcd port: a taken port leaves no data, and a waiting node answers only pr
   await assert.rejects(client.call("Put", { key }), NotSentError);
 });
 
-test("etcd port: a stopping leader finishes its writes, and a lone node ends calls that need a leader", async () => {
+test("etcd port: a stopping leader finishes its writes, and a node without a quorum ends require-leader calls", async () => {
   const settings = { "heartbeat-ms": 20, "election-timeout-ms": 150 };
   await using cluster = await startEtcdCluster({ settings });
   const leader = await cluster.leader();
@@ -98,7 +98,7 @@ test("etcd port: a stopping leader finishes its writes, and a lone node ends cal
   assert.equal((await get(cluster.endpoints[last], "/health?serializable=true")).status, 200);
 });
 
-test("etcd port: has the cluster's TLS, and closes what is no longer acceptable", async (t) => {
+test("etcd port: uses the cluster's TLS, and closes connections when TLS becomes required or a certificate expires", async (t) => {
   await using cluster = await startEtcdCluster({ size: 1, configure: (one) => withKey(one) });
   const [[endpoint = ""], [server = assert.fail()]] = [cluster.endpoints, cluster.servers];
   const ca = KEY.ca.join("");

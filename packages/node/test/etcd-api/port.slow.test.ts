@@ -64,7 +64,7 @@ test("etcd port: serves the version, health and probes", async () => {
   assert.equal((await get(endpoint, "/v2/keys")).status, 404);
 });
 
-test("gateway: takes both spellings, and writes 64-bit numbers as strings and no zero fields", async () => {
+test("JSON gateway: accepts camelCase and snake_case, writes 64-bit numbers as strings and omits zero fields", async () => {
   // As a plain number, which a double would round.
   const granted = await post("/v3/lease/grant", '{"TTL": 60, "ID": 7587869753155676421}');
   const lease = "7587869753155676421";
@@ -84,7 +84,7 @@ test("gateway: takes both spellings, and writes 64-bit numbers as strings and no
   assert.deepEqual(lines.trimEnd().split("\n").map(parse), results);
 });
 
-test("gateway: a failure has etcd's shape and HTTP status", async () => {
+test("JSON gateway: an error has etcd's body format and HTTP status", async () => {
   const notFound = failure(5, "etcdserver: requested lease not found");
   assert.deepEqual(await post("/v3/lease/revoke", { ID: 9 }), [404, notFound]);
   const noUser = failure(9, "etcdserver: user name not found");
@@ -109,7 +109,7 @@ test("gateway: a failure has etcd's shape and HTTP status", async () => {
   assert.equal((await send("/v3/kv/put", '{"key":"YQ=="}', { headers })).status, 403);
 });
 
-test("gateway: accepts what released versions accept, such as several members of a oneof", async () => {
+test("JSON gateway: still accepts the lax input that earlier releases did, such as several fields of a oneof", async () => {
   const [key, value] = [base64("json/oneof"), base64("v")];
   const zeros = { version: 0, create_revision: 0, mod_revision: 0, value: "", lease: 0 };
   const success = [{ request_range: { key }, request_put: { key, value }, request_txn: {} }];
@@ -139,7 +139,7 @@ test("gateway: accepts what released versions accept, such as several members of
   assert.deepEqual(parse(line), { result: { watch_id: `${2 ** 53 - 1}`, created: true } });
 });
 
-test("gateway: a watch is a line per response, and ends with its connection", async () => {
+test("JSON gateway: a watch streams one line per response, and ends when its connection closes", async () => {
   const key = base64("json/watched");
   const response = await send("/v3/watch", JSON.stringify({ create_request: { key } }));
   const input = Readable.from(response.body ?? []);
@@ -155,7 +155,7 @@ test("gateway: a watch is a line per response, and ends with its connection", as
   await until("the end of the watch", () => server.status().watches === 0, 5);
 });
 
-test("gateway: a revision that is encoded in parts is one line", async () => {
+test("JSON gateway: a large watch response that is encoded in chunks still arrives as one line", async () => {
   const value = Buffer.alloc(MIB / 4, "v");
   const keys = ["parts/1", "parts/2", "parts/3", "parts/4"];
   const success = keys.map((key) => ({ requestPut: { key: bytes(key), value } }));
@@ -178,7 +178,7 @@ test("gateway: a revision that is encoded in parts is one line", async () => {
   await until("the end of the watch", () => server.status().watches === 0, 5);
 });
 
-test("gateway: also works over HTTP/2, and with a body that arrives byte by byte", async (t) => {
+test("JSON gateway: works over HTTP/2 with a body that arrives byte by byte", async (t) => {
   const session = await rawSession(t, endpoint);
   const stream = rawCall(session, "/v3/kv/range", { "content-type": "application/json" });
   for (const character of '{"x":"\\"}\\\\","key":"bm9uZQ=="}') {
@@ -187,7 +187,7 @@ test("gateway: also works over HTTP/2, and with a body that arrives byte by byte
   assert.deepEqual(parse((await stream.end().toArray()).join("")), {});
 });
 
-test("gRPC: unknown methods, and messages that are too large, cut short or malformed", async (t) => {
+test("gRPC: unknown methods and oversized, truncated or malformed messages get the matching error status", async (t) => {
   const session = await rawSession(t, endpoint);
   const ask = (path: string, ...parts: Buffer[]): Promise<string> =>
     statusOf(rawCall(session, path, { "grpc-encoding": "gzip" }).end(Buffer.concat(parts)));
@@ -223,7 +223,7 @@ test("gRPC: the node ends a call at its deadline, and counts calls in its metric
   });
 });
 
-test("gRPC: large requests and replies on one connection take turns, and all succeed", async () => {
+test("gRPC: many concurrent large requests and replies on one connection all succeed", async () => {
   const value = Buffer.alloc(MIB / 2, 1);
   const keys = Array.from({ length: 24 }, (_, at) => bytes(`large/${at}`));
   await Promise.all(keys.map((key) => client.call("Put", { key, value })));
@@ -234,7 +234,7 @@ test("gRPC: large requests and replies on one connection take turns, and all suc
   }
 });
 
-test("slow clients: the node reads no more for one that never reads, and serves the others", async (t) => {
+test("slow clients: a client that never reads its replies gets backpressure, while other clients are served", async (t) => {
   const key = bytes("unread");
   await client.call("Put", { key, value: Buffer.alloc(MIB) });
   const series = 'requests_total{type="etcd.Range",code="ok"}';
@@ -252,7 +252,7 @@ test("slow clients: the node reads no more for one that never reads, and serves 
   assert.deepEqual(new Set(await Promise.all(calls.slice(0, 20).map(statusOf))), new Set(["0"]));
 });
 
-test("slow clients: half a frame, message or request holds up nobody else", async (t) => {
+test("slow clients: an incomplete frame, message or request does not block other requests", async (t) => {
   const { hostname: host, port } = new URL(`http://${endpoint}`);
   for (const half of [
     "P",
@@ -273,7 +273,7 @@ test("slow clients: half a frame, message or request holds up nobody else", asyn
   await assertServed("beside/half");
 });
 
-test("slow clients: 1,000 unread watches hold up nobody else, and can be cancelled at once", async (t) => {
+test("slow clients: 1,000 unread watches do not block other clients, and can all be cancelled together", async (t) => {
   const session = await rawSession(t, endpoint);
   const key = bytes("crowded");
   const create = Watch.request.frame({ createRequest: { key } });
@@ -298,7 +298,7 @@ test("slow clients: 1,000 unread watches hold up nobody else, and can be cancell
   assert.equal(await statusOf(rawCall(session, LeaseKeepAlive.path).end()), "0");
 });
 
-test("etcd port: tells Quorate's own client that it has the wrong port", async () => {
+test("etcd port: a native client that connects to it gets a wrong-port error", async () => {
   await using native = new QuorateClient({ endpoints: [endpoint] });
   await assert.rejects(native.status(endpoint), /the node's port for etcd's clients/u);
 });

@@ -32,7 +32,7 @@ const list = { requestRange: under("ids") };
 const allAreNew = { ...under("ids"), target: CompareTarget.VERSION, version: 1 };
 const noneIsNew = { ...allAreNew, result: CompareResult.NOT_EQUAL };
 
-test("etcd Txn: one that only reads returns whatever a range may, from either branch at any depth", async () => {
+test("etcd Txn: a read-only transaction may return as many keys as a Range, from any nested branch", async () => {
   const past = revisionOf(await client.call("Put", pair("state", "old")));
   const revision = revisionOf(await client.call("Put", pair("state", "new")));
   const old = { requestRange: { key: bytes("state"), revision: past } };
@@ -57,7 +57,7 @@ test("etcd Txn: one that only reads returns whatever a range may, from either br
   await assert.rejects(client.call("Txn", { compare: [allAreNew], success: [future] }), /future/u);
 });
 
-test("etcd Txn: a branch that only reads is not limited because the other one writes", async () => {
+test("etcd Txn: a read-only branch is exempt from the reply limit for writes, even if the other branch writes", async () => {
   const write = { requestPut: pair("written") };
   const reply = await client.call("Txn", {
     compare: [noneIsNew],
@@ -85,7 +85,7 @@ test("etcd Txn: a write that is too large is not tried again while the store is 
   });
 });
 
-test("etcd Txn: compares that scan too much for a write are not evaluated as a read instead", async () => {
+test("etcd Txn: compares over the scan limit are rejected if a branch writes, and allowed if read-only", async () => {
   const success = times(4, () => ({ requestTxn: { compare: times(100, () => allAreNew) } }));
   const request = { compare: [allAreNew], success, failure: [{ requestPut: pair("written") }] };
   await assert.rejects(client.call("Txn", request), { code: Code.invalidArgument });
@@ -98,7 +98,7 @@ async function chunksOf(request: Init<RangeRequest>): Promise<(RangeResponse | n
   return (await responsesOf(call)).map(({ rangeResponse }) => rangeResponse);
 }
 
-test("etcd RangeStream: its messages add up to the reply to Range", async () => {
+test("etcd RangeStream: the concatenated messages equal the reply to Range", async () => {
   const ids = under("ids");
   assert.ok((await chunksOf(ids)).length > 1);
   for (const request of [
@@ -120,7 +120,7 @@ test("etcd RangeStream: its messages add up to the reply to Range", async () => 
   await assert.rejects(chunksOf({ ...ids, revision: 1e6 }), /future revision/u);
 });
 
-test("long keys: what etcd's clients derive from the longest key is accepted", async () => {
+test("long keys: range bounds that etcd clients derive from a maximum-length key are accepted", async () => {
   const longest = "long/a".padEnd(KEY_MAX_BYTES, "a");
   const [next, { rangeEnd }] = [bytes(`${longest}\0`), under("long")];
   const startRevision = revisionOf(await client.call("Put", pair(longest)));
@@ -148,7 +148,7 @@ test("long keys: what etcd's clients derive from the longest key is accepted", a
   assert.deepEqual([succeeded, responses[0]?.responseDeleteRange?.deleted], [true, 1]);
 });
 
-test("long keys: Quorate's client pages past the longest key, also in a namespace", async () => {
+test("long keys: the native client paginates past a maximum-length key, with or without a namespace", async () => {
   await using native = new QuorateClient({
     endpoints: cluster.nativeEndpoints,
     timeoutMs: GENEROUS_MS,

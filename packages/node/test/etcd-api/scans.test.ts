@@ -23,7 +23,7 @@ function parse<T>(type: Message<T>, text: string): T {
   return type.decode(framing.next() as Buffer);
 }
 
-test("scan: counts the fields of nested messages, unknown ones, and each number of a packed list", () => {
+test("request pre-check: the field limit counts nested fields, unknown fields and each element of a packed list", () => {
   assert.equal(count(TxnRequest, { compare: [{ key }], success: [{ requestPut: { key } }] }), 5);
   const unknown = (fields: number): Buffer => Buffer.alloc(2 * fields, Buffer.of(0x78, 0));
   assert.equal(countFields(TxnRequest, unknown(FIELDS_MAX)), FIELDS_MAX);
@@ -34,7 +34,7 @@ test("scan: counts the fields of nested messages, unknown ones, and each number 
   assert.throws(() => count(WatchRequest, { createRequest: { filters } }), TOO_MANY_FIELDS);
 });
 
-test("scan: takes full lists, and refuses longer ones with etcd's text", () => {
+test("request pre-check: accepts a Txn with 128 operations per list, and rejects more with etcd's error message", () => {
   const steps = times(128, () => ({ requestPut: { key } }));
   const full = { compare: times(128, () => ({ key })), success: steps, failure: steps };
   assert.equal(count(TxnRequest, full), 1024);
@@ -42,14 +42,14 @@ test("scan: takes full lists, and refuses longer ones with etcd's text", () => {
   assert.throws(() => countFields(TxnRequest, empties), TOO_MANY_OPERATIONS);
 });
 
-test("scan: refuses what ends early, open groups and endless numbers", () => {
+test("request pre-check: rejects truncated protobuf, unclosed groups and overlong varints", () => {
   for (const hex of ["0a", "0a0500", "0a020a05", "7b", "09", `78${"ff".repeat(11)}`]) {
     const error = { code: 13, message: /^grpc: error unmarshalling request/u };
     assert.throws(() => countFields(TxnRequest, Buffer.from(hex, "hex")), error, hex);
   }
 });
 
-test("scan: JSON is limited by its values before it is parsed, and keeps the digits of long numbers", () => {
+test("request pre-check: JSON with too many values is rejected before parsing, and 64-bit integers stay exact", () => {
   const { request } = METHODS.LeaseGrant;
   const padded = (values: number): string => `{"x":[${times(values - 1, () => "{}").join()}]}`;
   assert.equal(parse(request, padded(LIMITS.jsonValues.value)).ttl, 0);
@@ -62,14 +62,14 @@ test("scan: JSON is limited by its values before it is parsed, and keeps the dig
   assert.throws(() => parse(request, `{"x":${numbers}}`), /at most \d+ values/u);
 });
 
-test("scan: large JSON is limited by its different names, however they are indented", () => {
+test("request pre-check: large JSON may have at most 512 distinct member names, regardless of whitespace", () => {
   const named = (names: number): string =>
     `{"x":[${times(9000, (at) => `{${" ".repeat(at % 7)}"n${at % names}":0, "n0":0}`).join()}]}`;
   assert.equal(parse(METHODS.LeaseGrant.request, named(512)).ttl, 0);
   assert.throws(() => parse(METHODS.LeaseGrant.request, named(513)), /512 different member names/u);
 });
 
-test("framing: neither a message nor a remainder keeps the socket's read alive", () => {
+test("gRPC framing: neither a parsed message nor leftover bytes retain the socket's read buffer", () => {
   const frame = METHODS.Put.request.frame({ key });
   const read = Buffer.concat([frame, frame.subarray(0, 3), Buffer.alloc(65_536)]);
   const framing = new GrpcFraming(undefined);

@@ -55,7 +55,7 @@ function recorded() {
   return { budget, open, expire };
 }
 
-test("wide windows are charged, are limited for each user, and narrow when idle", () => {
+test("enlarged HTTP/2 windows count against the memory budget, are limited per user, and shrink when idle", () => {
   const { budget, open, expire } = recorded();
   const [first, second] = [open(), open()];
   for (const { limits, account } of [first, first, second]) limits.noteLargeRequest(account);
@@ -67,14 +67,14 @@ test("wide windows are charged, are limited for each user, and narrow when idle"
   assert.equal(second.sent[0]?.initialWindowSize, WINDOWS.wideBytes);
 });
 
-test("wide windows give way to work that needs their memory", () => {
+test("an enlarged HTTP/2 window shrinks when a reply needs its memory", () => {
   const { limits, account, sent } = recorded().open();
   limits.noteLargeRequest(account);
   assert.equal(account.reserve("replies", account.largestBytes, () => undefined).isGranted, true);
   assert.equal(sent.at(-1)?.initialWindowSize, WINDOWS.narrowBytes);
 });
 
-test("the limit on streams follows the open-ended calls, with few settings in flight", () => {
+test("the HTTP/2 stream limit tracks the number of long-lived calls, with few SETTINGS frames in flight", () => {
   const { open, expire } = recorded();
   const { limits, sent, acks } = open();
   for (let count = 1; count <= 1600; count++) limits.setOpenEnded(count, Infinity);
@@ -89,7 +89,7 @@ test("the limit on streams follows the open-ended calls, with few settings in fl
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);
 });
 
-test("uploads leave room for the buffers of those that wait, which do not hold up the first", () => {
+test("a user's concurrent large uploads are capped, but buffers of queued uploads do not block the first upload", () => {
   const { account } = recorded().open();
   const isGranted = (): boolean => {
     const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
@@ -123,7 +123,7 @@ function fullUploads(keepsWaiting?: () => boolean) {
   return { clock, warnings, uploads, reserve, waiting: reserve() };
 }
 
-test("once uploads have turned out to be slow, others do not wait for them", () => {
+test("slow request uploads stop blocking the same user's queued uploads after a timeout", () => {
   const { clock, warnings, uploads, reserve, waiting } = fullUploads();
   for (const held of uploads) held.awaitRest(clock);
   clock.pass(400);
@@ -132,7 +132,7 @@ test("once uploads have turned out to be slow, others do not wait for them", () 
   assert.deepEqual([waiting.isGranted, reserve().isGranted, warnings], [true, true, []]);
 });
 
-test("the limit on uploads closes no connection, and a long wait for it is no refusal", () => {
+test("a request queued behind the upload limit keeps waiting, without a rejection or a closed connection", () => {
   const { clock, warnings, uploads, waiting } = fullUploads(() => true);
   clock.pass(3 * WAIT_MAX_MS);
   assert.equal(waiting.isGranted, false);
@@ -141,7 +141,7 @@ test("the limit on uploads closes no connection, and a long wait for it is no re
   assert.deepEqual([waiting.isGranted, warnings], [true, []]);
 });
 
-test("a large put widens the windows, and requests that pile up narrow them", async (t) => {
+test("a large put enlarges the HTTP/2 window, and a backlog of unfinished requests shrinks it", async (t) => {
   const session = await rawSession(t, endpoint);
   const untilWindow = (bytes: number): Promise<unknown> =>
     until(`a window of ${bytes}`, () => session.remoteSettings.initialWindowSize === bytes, 5);
@@ -154,7 +154,7 @@ test("a large put widens the windows, and requests that pile up narrow them", as
   assert.equal(await put(session, 1), "0");
 });
 
-test("open streams raise their connection's limit, and the budget refuses further ones", async (t) => {
+test("open streams raise their connection's stream limit, until the memory budget rejects further streams", async (t) => {
   const session = await rawSession(t, endpoint);
   let refusal = "";
   const watch = (): Promise<unknown> =>
@@ -168,7 +168,7 @@ test("open streams raise their connection's limit, and the budget refuses furthe
   await until("the limit", () => (session.remoteSettings.maxConcurrentStreams ?? 0) > 4096, 5);
 });
 
-test("large campaigns wait or are refused, and leave room for the puts of their connection", async () => {
+test("large pending Campaign calls are capped, so that puts on the same connection still succeed", async () => {
   using client = new EtcdClient(endpoint);
   const [name, value] = [Buffer.from("election"), Buffer.alloc(MIB / 2)];
   const refusals: unknown[] = [];

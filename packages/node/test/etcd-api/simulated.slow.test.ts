@@ -15,7 +15,7 @@ test("under faults, a write through etcd's API takes effect at most once, and no
   assert.deepEqual(missing, []);
 });
 
-test("a run with the etcd front end's promises is determined by its seed", async () => {
+test("a simulation with the etcd API is deterministic for a given seed", async () => {
   const [first, second] = [await simulate(1, OPTIONS), await simulate(1, OPTIONS)];
   assert.equal(first.traceHash, second.traceHash);
 });

@@ -4,7 +4,7 @@ import { SLICE_BYTES, slicedOutput } from "../../src/api/etcd/transport/calls/sl
 
 const ignore = (): void => undefined;
 
-test("a large response reports progress as it is read, and later ones and the status stay behind it", () => {
+test("a large response is written in slices as the client reads, ahead of later responses and the final status", () => {
   for (const isEnded of [false, true]) {
     const written: Buffer[] = [];
     const unread: (() => void)[] = [];
@@ -29,7 +29,7 @@ test("a large response reports progress as it is read, and later ones and the st
   }
 });
 
-test("the small parts of a large response are not written all at once", () => {
+test("the chunks of a large response are written with backpressure", () => {
   const unread: (() => void)[] = [];
   const output = slicedOutput(
     { write: (_, onSent) => unread.push(onSent), finish: ignore },

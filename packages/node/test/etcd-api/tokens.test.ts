@@ -31,7 +31,7 @@ async function node(name: string, key = KEY) {
   return nodeWith({ ...(await issueNodeCertificate(key, { name })), ca: [...key.ca] });
 }
 
-test("a token is valid on every member, while its issuer is one and the lineage is the same", async () => {
+test("an auth token is valid on every member until its issuer is removed or the cluster is restored", async () => {
   const [n1, n2] = [await node("n1"), await node("n2")];
   assert.deepEqual(n2.check(n1.issue()), ALICE);
   const token = n2.issue();
@@ -43,7 +43,7 @@ test("a token is valid on every member, while its issuer is one and the lineage 
   assert.equal(n2.check(token), null);
 });
 
-test("only a member's certificate from the cluster's CA signs a token", async () => {
+test("an auth token is accepted only if signed with a member's certificate from the cluster's CA", async () => {
   const n1 = await node("n1");
   const user = nodeWith({ ...(await issueUserCertificate(KEY, { name: "n1" })), ca: [] });
   const otherCa = await node("n1", await createClusterKey("test"));
@@ -73,7 +73,7 @@ test("only a member's certificate from the cluster's CA signs a token", async ()
   assert.equal(own.check(token), null);
 });
 
-test("a token with other claims, and text that is no token, are refused", async () => {
+test("an auth token that is malformed or has tampered claims is rejected", async () => {
   const n1 = await node("n1");
   const token = n1.issue();
   const [claims = "", ...rest] = token.split(".");
@@ -98,7 +98,7 @@ test("a token expires, unless it stays in use, and never outlives its issuer's c
   assert.equal(n1.check(n1.issue()), null);
 });
 
-test("a token survives the rotation of the cluster key, and ends when its CA is retired", async () => {
+test("an auth token survives a cluster key rotation, and becomes invalid when the old CA is retired", async () => {
   const rotated = await rotateClusterKey(KEY);
   const [before, during] = [await node("n1"), await node("n2", rotated)];
   const [old, fresh] = [before.issue(), during.issue()];
@@ -107,7 +107,7 @@ test("a token survives the rotation of the cluster key, and ends when its CA is 
   assert.deepEqual([during.check(old), during.check(fresh)], [null, ALICE]);
 });
 
-test("a cached token ends when the trusted CA expires", async () => {
+test("a cached auth token becomes invalid when the trusted CA expires", async () => {
   const root = await sign({ name: "root", isCa: true, days: [-1, 1] });
   const own = await sign({ name: "n1", issuer: root, uris: ["quorate://test/node/n1"] });
   const n1 = nodeWith({ ...own, ca: [root.cert] });

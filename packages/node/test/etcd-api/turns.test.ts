@@ -42,7 +42,7 @@ class Loop {
   }
 }
 
-test("turns: a burst yields to the event loop, and all of it is served", () => {
+test("request scheduling: a burst of messages yields to the event loop, and every message is processed", () => {
   const loop = new Loop();
   loop.receive("burst", 1000, 1);
   assert.equal(loop.timeMs, 10);
@@ -50,7 +50,7 @@ test("turns: a burst yields to the event loop, and all of it is served", () => {
   assert.equal(loop.done.length, 1000);
 });
 
-test("turns: a connection with many calls of costly messages gets no more turns than another", () => {
+test("request scheduling: a connection with many expensive calls does not starve another connection", () => {
   const loop = new Loop();
   const queue: JobQueue = new Set();
   for (let call = 0; call < 100; call++) loop.receive("heavy", 5, 30, queue);
@@ -60,7 +60,7 @@ test("turns: a connection with many calls of costly messages gets no more turns 
   assert.ok(loop.done.lastIndexOf("light") < 45);
 });
 
-test("turns: messages that take no measurable time are bounded by their number", () => {
+test("request scheduling: at most 512 messages run per event loop turn, even if they take no measurable time", () => {
   const loop = new Loop();
   loop.receive("tiny", 10_000, 0);
   assert.equal(loop.done.length, 512);
@@ -105,7 +105,7 @@ function strangers(room = Infinity): {
   return { clock, deadlines, seen, add };
 }
 
-test("login deadline: a stranger is told to reconnect, and then closed unless it has logged in", () => {
+test("login deadline: an unauthenticated connection is told to reconnect, then closed unless it has logged in", () => {
   const { clock, deadlines, seen, add } = strangers();
   const [idle, late, early] = [add("idle"), add("late"), add("early")];
   add("hashed", "host a", "served");
@@ -124,7 +124,7 @@ test("login deadline: a stranger is told to reconnect, and then closed unless it
   ]);
 });
 
-test("login deadline: the idlest old connection of a host makes room, if it holds any", () => {
+test("login deadline: at capacity, the least active unauthenticated connection is evicted, from the same host first", () => {
   const { clock, deadlines, seen, add } = strangers(4);
   add("other", "host b");
   add("login", "host a", "served");
@@ -146,7 +146,7 @@ test("login deadline: the idlest old connection of a host makes room, if it hold
   ]);
 });
 
-test("overhead: calls, responses and time explain a connection's bytes, and credit is bounded", () => {
+test("protocol overhead: counts received bytes minus a capped allowance for requests, responses and elapsed time", () => {
   const socket = { bytesRead: 0, bytesWritten: 0 };
   const overhead = new Overhead(socket, 0);
   Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });
@@ -159,7 +159,7 @@ test("overhead: calls, responses and time explain a connection's bytes, and cred
   assert.equal(overhead.measure(1000), 1024 * 1024);
 });
 
-test("overhead: a sender's connections share a limit that no credit raises, and the quietest stay", () => {
+test("protocol overhead: a sender's connections share a fixed limit, and exceeding it closes the noisiest", () => {
   const clock = new SimClock();
   const poll = new OverheadPoll(clock, OVERHEAD.strangers);
   const closed: string[] = [];

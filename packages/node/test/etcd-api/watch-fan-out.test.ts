@@ -4,7 +4,7 @@ import { encodePart } from "../../src/api/etcd/watch/event-parts.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { WatchedStore } from "./watched-store.ts";
 
-test("etcd watch: many watches of one stream get a steady flow of changes in rounds", () => {
+test("etcd watch: with many watches on one key, the first change is sent at once and later changes are batched", () => {
   const store = new WatchedStore();
   const client = store.open();
   const each = (text: string): string[] => Array.from({ length: 80 }, (_, id) => `${id}${text}`);

@@ -37,7 +37,7 @@ const keysOf = (responses: WatchResponse[]): string[] =>
 
 const ALL = ["k-before", ...times(KEYS, (at) => textOf(keyAt("k", at))), "k-after"];
 
-test("Watch memory: a large revision fits beside its user's idle connections", () => {
+test("Watch memory: a large revision is delivered although the user's idle connections hold much of the budget", () => {
   const { store, watch, write } = setUp();
   const client = watch();
   store.account.charge("connections", 3.5 * MIB);
@@ -45,7 +45,7 @@ test("Watch memory: a large revision fits beside its user's idle connections", (
   assert.deepEqual(keysOf(client.read()), ALL);
 });
 
-test("Watch memory: a large revision is encoded in steps, and a cancel between them frees it", (t) => {
+test("Watch memory: closing the stream while a large revision is being encoded frees the revision's memory", (t) => {
   const { store, watch, write } = setUp();
   const client = watch();
   const frame = t.mock.method(WatchResponse, "frame");
@@ -59,7 +59,7 @@ test("Watch memory: a large revision is encoded in steps, and a cancel between t
   assert.equal(store.budget.usedBytes, 0);
 });
 
-test("Watch memory: many watchers take turns with a large revision, and get each event once", () => {
+test("Watch memory: many watchers of a large revision share a small budget, and each gets every event once", () => {
   for (const fragment of [false, true]) {
     const { store, watch, write } = setUp();
     const clients = times(16, () => watch({ fragment }));
@@ -78,7 +78,7 @@ test("Watch memory: many watchers take turns with a large revision, and get each
   }
 });
 
-test("Watch memory: a watch holds nothing while it waits, and its stream serves requests", () => {
+test("Watch memory: a watch that waits for memory holds no buffers, and its stream still handles cancel requests", () => {
   const { store, accountOf, watch, write } = setUp();
   const [client, cancelled] = [watch(), watch()];
   const writer = accountOf("writer");
@@ -95,7 +95,7 @@ test("Watch memory: a watch holds nothing while it waits, and its stream serves 
   assert.equal(store.budget.users.usage.replies, 0);
 });
 
-test("Watch memory: a revision that waiting cannot make room for cancels the watch, unless it has fragment", () => {
+test("Watch memory: a revision that cannot fit in the budget cancels the watch, unless `fragment` is set", () => {
   const { store, watch, write } = setUp();
   const [whole, fragmented] = [watch(), watch({ fragment: true })];
   store.account.charge("connections", 5.5 * MIB);
@@ -106,7 +106,7 @@ test("Watch memory: a revision that waiting cannot make room for cancels the wat
   assert.equal(store.budget.users.usage.replies, 0);
 });
 
-test("Watch memory: a stream that gets no room at all ends with a status on which clients resume", () => {
+test("Watch memory: a stream that can get no memory ends with Unavailable, so that clients resume", () => {
   for (const [use, waitMs] of [
     ["connections", 5000],
     ["pending", 35_000],

@@ -15,7 +15,7 @@ const revisionsOf = ({ events }: WatchResponse): number[] => [
 
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 
-test("Watch: ids are chosen or checked per stream, and a bad request ends no other watch", () => {
+test("Watch: watch IDs are unique per stream, and an invalid request does not affect other watches", () => {
   const store = new WatchedStore();
   const client = store.open();
   client.create("a", { watchId: 1 });
@@ -62,7 +62,7 @@ test("Watch: an id keeps all 64 bits, in protobuf and in JSON", () => {
   assert.deepEqual(new Set(notified), new Set(ids.filter((id) => id !== 2n ** 53n + 1n)));
 });
 
-test("Watch: filters, previous values and a start in the past", () => {
+test("Watch: a watch from a past revision honors filters and prev_kv", () => {
   const store = new WatchedStore();
   store.put("a", bytes("1"));
   store.put("a", bytes("2"));
@@ -78,7 +78,7 @@ test("Watch: filters, previous values and a start in the past", () => {
   assert.deepEqual(linesOf({ filters: [FilterType.NOPUT, FilterType.NODELETE] }), []);
 });
 
-test("Watch: a negative start is refused, and a compacted one is cancelled like a watch that falls behind", () => {
+test("Watch: a negative start revision is rejected, and a watch behind the compaction revision is cancelled", () => {
   const store = new WatchedStore();
   const client = store.open();
   client.create("a", { startRevision: -1 });
@@ -114,7 +114,7 @@ test("Watch: a revision's events come in one message, live or replayed", () => {
   }
 });
 
-test("Watch: the fragments of a revision are adjacent, whatever else the stream has to say", () => {
+test("Watch: the fragments of a revision are not interleaved with the stream's other responses", () => {
   const store = new WatchedStore();
   for (let at = 0; at < 5; at++) store.do({ kind: "put", key: keyAt("k", at), value: filled(MIB) });
   const client = store.open();
@@ -140,7 +140,7 @@ test("Watch: the fragments of a revision are adjacent, whatever else the stream 
   ]);
 });
 
-test("Watch: a revision that is too large for one message ends the watch, with the remedy", () => {
+test("Watch: a revision too large for one message cancels the watch, and the error suggests `fragment`", () => {
   const store = new WatchedStore();
   const value = filled(1.5 * MIB);
   for (let at = 0; at < 43; at++) store.do({ kind: "put", key: keyAt("k", at), value });
@@ -151,7 +151,7 @@ test("Watch: a revision that is too large for one message ends the watch, with t
   assert.match(client.lines().join(), /^0@45 canceled quorate: .* revision 45 .* with fragment/u);
 });
 
-test("Watch: a progress request is answered behind all events of all watches (etcd #15220)", () => {
+test("Watch: a progress request is answered only after all pending events of all watches (etcd #15220)", () => {
   const store = new WatchedStore();
   for (let at = 0; at < 5; at++) store.put("old", filled(300_000));
   const client = store.open();
@@ -199,7 +199,7 @@ test("Watch: a node that lags sends nothing older than what the client has seen 
   assert.deepEqual(linesAfterPut(), [["0@5 put a=v"], ["0@5 put a=v"]]);
 });
 
-test("Watch: only progress_notify brings unasked progress, soon after a change and rarely without one", () => {
+test("Watch: progress notifications need progress_notify, and come soon after a write but rarely when idle", () => {
   const store = new WatchedStore();
   const client = store.open();
   client.create("a");
@@ -214,7 +214,7 @@ test("Watch: only progress_notify brings unasked progress, soon after a change a
   assert.deepEqual(client.lines(), ["1@2"]);
 });
 
-test("Watch: a client that does not read holds one response, delays nobody and misses nothing", () => {
+test("Watch: a client that stops reading has one response buffered, delays no other client and misses no event", () => {
   const store = new WatchedStore();
   const [slow, fast] = [store.open(), store.open()];
   for (const client of [slow, fast]) client.create("a");
@@ -232,7 +232,7 @@ test("Watch: a client that does not read holds one response, delays nobody and m
   assert.equal(slow.isPaused, false);
 });
 
-test("Watch: a lost permission ends only that watch, and its pending events are not sent", () => {
+test("Watch: revoking a permission cancels only the affected watch, and drops its pending events", () => {
   const store = new WatchedStore();
   const client = store.open(store.addUser("ann", ["read", "a"], ["read", "b"]));
   for (const key of ["a", "b", "c"]) client.create(key);
@@ -254,7 +254,7 @@ test("Watch: a lost permission ends only that watch, and its pending events are 
   assert.deepEqual(client.lines(), ["2@3 created", "3@3 created"]);
 });
 
-test("Watch: events wait for room in the memory budget, and are not built before", () => {
+test("Watch: events are delayed until the memory budget has space for them", () => {
   const store = new WatchedStore(48 * MIB);
   const { budget, clock } = store;
   const client = store.open();
@@ -273,7 +273,7 @@ test("Watch: events wait for room in the memory budget, and are not built before
   assert.equal(budget.usedBytes, 0);
 });
 
-test("Watch: a watch that the memory budget has no room for is refused, and the others go on", () => {
+test("Watch: a new watch is rejected when the memory budget is full, and existing watches continue", () => {
   const store = new WatchedStore(MIB);
   const client = store.open();
   for (let count = 0; count < 200; count++) client.create(`k${count}`);

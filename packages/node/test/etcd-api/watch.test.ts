@@ -11,7 +11,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 const key = Buffer.from("k");
 const PATIENT = { timeoutMs: 120_000 };
 
-test("etcd API on one follower: revision 1, the largest values, and a watch through a failover and a removal", async () => {
+test("etcd API: a watch at a follower delivers maximum-size values across a failover, until the follower is removed", async () => {
   await using cluster = await startEtcdCluster({
     configure: ({ etcdListen = "", ...config }) =>
       config.nodeId === "n3" ? { ...config, etcdListen } : config,
@@ -56,7 +56,7 @@ test("etcd API on one follower: revision 1, the largest values, and a watch thro
   assert.equal(cluster.servers[2]?.status().watches, 0);
 });
 
-test("etcd API: a call waits for revision 1, and says why if that does not come", async () => {
+test("etcd API: on a new cluster a call waits for revision 1, and fails with an explanation on timeout", async () => {
   const clock = new SimClock();
   const store = { revision: 0 };
   const { Compact } = fromFirstRevision(

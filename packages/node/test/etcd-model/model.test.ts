@@ -29,7 +29,7 @@ function modelAsEtcd(): StoreAsEtcd {
   return new StoreAsEtcd(new AskedModel());
 }
 
-test("StoreModel: answers every operation as etcd did", () => {
+test("StoreModel: every reply matches the reply recorded from a real etcd", () => {
   const model = modelAsEtcd();
   assert.ok(recorded.operations.length > 2000);
   for (const { operation, answer } of recorded.operations) {
@@ -37,7 +37,7 @@ test("StoreModel: answers every operation as etcd did", () => {
   }
 });
 
-test("StoreModel: a watch that is up to date gets the events that etcd sent", () => {
+test("StoreModel: a live watch gets the events recorded from a real etcd", () => {
   const model = modelAsEtcd();
   const events = recorded.operations.flatMap(({ operation }): RevisionEvents[] => {
     const { revision } = model;
@@ -49,7 +49,7 @@ test("StoreModel: a watch that is up to date gets the events that etcd sent", ()
   assert.deepEqual(events, recorded.events);
 });
 
-test("StoreModel: a watch that begins in the past gets what etcd sent", () => {
+test("StoreModel: a watch from a past revision gets the events recorded from a real etcd", () => {
   const model = modelAsEtcd();
   let compactRevision = 0;
   let faults = 0;
@@ -68,14 +68,14 @@ test("StoreModel: a watch that begins in the past gets what etcd sent", () => {
   assert.ok(faults > 0);
 });
 
-test("randomOperations: are those that etcd was asked", () => {
+test("randomOperations: the recorded seed still generates the operations in the etcd recording", () => {
   const asked = recorded.operations.map(({ operation }) => operation);
   const operations = randomOperations(recorded.etcd.seed, 2000);
   const first = asked.findIndex((one) => isDeepStrictEqual(one, operations[0]));
   assert.deepEqual(asked.slice(first, first + operations.length), operations);
 });
 
-test("randomOperations: meet every kind of operation and every error", () => {
+test("randomOperations: covers every kind of operation and every error", () => {
   const model = modelAsEtcd();
   const operations = randomOperations(2, 2000);
   assert.deepEqual(randomOperations(2, 2000), operations);
@@ -100,7 +100,7 @@ test("randomOperations: meet every kind of operation and every error", () => {
   assert.equal(new Set(operations.map(({ kind }) => kind)).size, 10);
 });
 
-test("StoreModel: a lease ends when its time is over, and takes its keys in one revision", () => {
+test("StoreModel: a lease expires after its TTL, and its keys are deleted in one revision", () => {
   const model = modelAsEtcd();
   model.apply({ kind: "leaseGrant", id: 7, ttl: 10 });
   model.apply({ kind: "leaseGrant", id: 8, ttl: 0 });
@@ -125,7 +125,7 @@ test("StoreModel: a lease ends when its time is over, and takes its keys in one 
   );
 });
 
-test("StoreModel: refuses to keep the value of a key that the same transaction deletes", () => {
+test("StoreModel: rejects a put with ignoreValue of a key that the same transaction deletes", () => {
   const model = modelAsEtcd();
   model.apply({ kind: "put", key: "b", value: "1" });
   const success: RequestOp[] = [

@@ -10,7 +10,7 @@ import { StoreAsEtcd } from "./store-as-etcd.ts";
 
 const EVERYTHING = { key: "\0", rangeEnd: "\0", prevKv: true };
 
-test("KvStateMachine: answers 2,000 operations as etcd did", () => {
+test("KvStateMachine: the replies to 2,000 operations match those recorded from a real etcd", () => {
   const store = new StoreAsEtcd(new AskedMachine());
   const { operations } = readRecorded();
   assert.ok(operations.length >= 2000);
@@ -20,7 +20,7 @@ test("KvStateMachine: answers 2,000 operations as etcd did", () => {
   }
 });
 
-test("KvStateMachine: is as the model of etcd, its events too, across snapshots", () => {
+test("KvStateMachine: replies and watch events match the etcd model, across snapshot restores", () => {
   for (let seed = 1; seed <= sampled(12); seed++) {
     let asked = new AskedMachine();
     let store = new StoreAsEtcd(asked);
@@ -51,7 +51,7 @@ test("KvStateMachine: is as the model of etcd, its events too, across snapshots"
   }
 });
 
-test("housekeeping that has nothing to forget is no compaction", () => {
+test("a maintenance entry that compacts nothing does not make a later Compact fail", () => {
   for (const asked of [new AskedMachine(), new AskedModel()]) {
     const store = new StoreAsEtcd(asked);
     store.advance(1000);

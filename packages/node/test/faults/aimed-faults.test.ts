@@ -77,7 +77,7 @@ function bench() {
   return { faults, clock, pass, suspend, happened, told, passed, links, send, timers };
 }
 
-test("aimed faults: each ends at its own time, is told twice, and leaves no timer", () => {
+test("injected faults: each fault expires after its own duration, reports its start and end, and leaves no timer", () => {
   const { faults, pass, told, timers } = bench();
   faults.aim(LINK, 100);
   faults.aim(GATE, 2500);
@@ -93,7 +93,7 @@ test("aimed faults: each ends at its own time, is told twice, and leaves no time
   ]);
 });
 
-test("link rules: they override an aimed fault on their link, and expire independently", () => {
+test("link fault rules: a rule overrides an injected fault on the same link, and the two expire independently", () => {
   const { faults, pass, links, timers } = bench();
   faults.aim(LINK, 300);
   faults.setRules([RULE], 100);
@@ -106,7 +106,7 @@ test("link rules: they override an aimed fault on their link, and expire indepen
   assert.deepEqual([links.at(-1), timers.size], [[], 0]);
 });
 
-test("link rules: they are accepted until the node has stopped, and then leave no timer", () => {
+test("link fault rules: rules are rejected once the node has stopped, and no timer remains", () => {
   const { faults, links, timers } = bench();
   faults.beginStop();
   assert.equal(faults.setRules([RULE], 100), null);
@@ -117,7 +117,7 @@ test("link rules: they are accepted until the node has stopped, and then leave n
   assert.deepEqual([links, timers.size], [[[RULE]], 0]);
 });
 
-test("link rules: the time that the machine is suspended counts towards their TTL", () => {
+test("link fault rules: time spent in system suspend counts toward a rule's TTL", () => {
   const { faults, pass, suspend, links } = bench();
   faults.setRules([RULE], 600_000);
   pass(10_000);
@@ -127,7 +127,7 @@ test("link rules: the time that the machine is suspended counts towards their TT
   assert.deepEqual(links, [[RULE], []]);
 });
 
-test("gates: only a message that meets every condition is stopped", () => {
+test("message faults: a filter drops only messages that match all of its conditions", () => {
   const { faults, send, passed } = bench();
   faults.aim({ ...GATE, peer: "n2", index: 7, commit: 5, term: 3 }, 100);
   const meant = appendEntries({ term: 3, entries: [entry(7, 3)], leaderCommit: 5 });
@@ -147,7 +147,7 @@ test("gates: only a message that meets every condition is stopped", () => {
   assert.equal(passed.length, 7);
 });
 
-test("gates: held messages pass in order when the gate ends, 16 MB of them at most", () => {
+test("message faults: up to 16 MB of held messages are delivered in order when the fault expires", () => {
   const { faults, send, passed, pass } = bench();
   faults.aim({ ...GATE, action: "hold" }, 100);
   const entries = [{ ...entry(1, 1), data: new Uint8Array(1024 * 1024) }];
@@ -162,7 +162,7 @@ test("gates: held messages pass in order when the gate ends, 16 MB of them at mo
   );
 });
 
-test("disks: a slow one writes late, a full one when the node stops at the latest, a failing one never", () => {
+test("disk faults: a slow disk delays a write, a full disk holds it until shutdown, and a failing disk never writes", () => {
   for (const [trouble, expected] of [
     ["slow", "write at 30"],
     ["full", "write at 60"],
@@ -179,7 +179,7 @@ test("disks: a slow one writes late, a full one when the node stops at the lates
   }
 });
 
-test("aimed faults: what could never act is refused", () => {
+test("injected faults: a fault that could never take effect is rejected", () => {
   const { faults } = bench();
   const wrong: [AimedFault, RegExp][] = [
     [{ ...LINK, peer: "n1" }, /itself/u],
@@ -194,7 +194,7 @@ test("aimed faults: what could never act is refused", () => {
   assert.deepEqual(faults.all, []);
 });
 
-test("a weak line: delays vary within the jitter, and a busy line keeps its order and its pace", () => {
+test("link faults: delays stay within the jitter, and a busy link keeps its message order and throughput", () => {
   const { clock, pass } = bench();
   const line = new LinkFaultInjector(clock, new SeededRandom("jitter"));
   line.set([LINK]);

@@ -31,7 +31,7 @@ async function openBlank(directory: string, nodeId?: string): Promise<BlankDirec
   return blank;
 }
 
-test("blank directory: it is locked, and keeps its reservation for the same node", async (t) => {
+test("blank data directory: is locked while open, and keeps its init reservation when the same node reopens it", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "lost+found"));
   const first = await openBlank(directory);
@@ -44,7 +44,7 @@ test("blank directory: it is locked, and keeps its reservation for the same node
   await second.close();
 });
 
-test("blank directory: it may hold the compile cache, but no other folder", async (t) => {
+test("blank data directory: may contain the compile cache, but no other folder", async (t) => {
   for (const caches of [".cache", "cache", ""]) {
     const directory = temporaryFolder(t);
     mkdirSync(join(directory, caches, "quorate-compiled"), { recursive: true });
@@ -54,7 +54,7 @@ test("blank directory: it may hold the compile cache, but no other folder", asyn
   }
 });
 
-test("blank directory: a restored one has the format of its state, and the rows of its plan", async (t) => {
+test("blank data directory: a restore gives it the backup's format version and the supplied peer records", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);
   const snapshot = new KvSnapshot(
@@ -82,7 +82,7 @@ test("blank directory: a restored one has the format of its state, and the rows 
   assert.deepEqual(storage.peerIdentity("(hold)"), row);
 });
 
-test("blank directory: once it is a member's, no record of the wait remains", async (t) => {
+test("blank data directory: no waiting record remains once the node has become a member", async (t) => {
   const directory = join(temporaryFolder(t), "new");
   const blank = await openBlank(directory);
   blank.save(RESERVED);
@@ -95,7 +95,7 @@ test("blank directory: once it is a member's, no record of the wait remains", as
   assert.ok(staysLearner(directory));
 });
 
-test("blank directory: it notices another directory at its path", async (t) => {
+test("blank data directory: detects that another directory has replaced it at the same path", async (t) => {
   const directory = join(temporaryFolder(t), "data");
   const blank = await openBlank(directory);
   t.after(() => blank.close());
@@ -107,7 +107,7 @@ test("blank directory: it notices another directory at its path", async (t) => {
   assert.equal(blank.isCovered(), true);
 });
 
-test("blank directory: one with other files, or with part of a node's data, is refused", async (t) => {
+test("blank data directory: a directory with unrelated files or partial node data is rejected", async (t) => {
   const directory = temporaryFolder(t);
   writeFileSync(join(directory, "notes.txt"), "");
   await assert.rejects(open(directory), { code: "notEmpty" });
@@ -116,7 +116,7 @@ test("blank directory: one with other files, or with part of a node's data, is r
   assert.deepEqual(readdirSync(directory).toSorted(), ["notes.txt", "snapshots"]);
 });
 
-test("blank directory: a node may be renamed until it has promised something", async (t) => {
+test("blank data directory: a node may be renamed until it has accepted an init reservation", async (t) => {
   const directory = temporaryFolder(t);
   const first = await openBlank(directory);
   first.save({ ...RESERVED, reservations: [] });
@@ -126,7 +126,7 @@ test("blank directory: a node may be renamed until it has promised something", a
   assert.equal(renamed.record, null);
 });
 
-test("blank directory: a changed reservation is refused", async (t) => {
+test("blank data directory: a corrupt init reservation fails its checksum", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);
   blank.save(RESERVED);
@@ -140,7 +140,7 @@ test("blank directory: a changed reservation is refused", async (t) => {
   await assert.rejects(open(directory), { code: "damaged", message: /checksum/u });
 });
 
-test("blank directory: one that becomes a member's just before it is locked is not blank", async (t) => {
+test("blank data directory: a directory in which raft.db appears just before locking is not treated as blank", async (t) => {
   const directory = temporaryFolder(t);
   mockBuiltin(t, fs, "accessSync", () => writeFileSync(join(directory, "raft.db"), ""));
   assert.equal(await open(directory), null);

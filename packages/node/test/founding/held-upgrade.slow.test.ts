@@ -53,7 +53,7 @@ async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0])
 }
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`hold: outlasts restarts without the setting, new members and leaders (seed ${seed})`, async (t) => {
+  test(`upgrade hold: survives restarts without the setting, member replacements and leader changes (seed ${seed})`, async (t) => {
     const { site, n1 } = await held(t, seed);
     const random = new SeededRandom(`hold ${seed}`);
     site.keepConfirming();
@@ -82,14 +82,14 @@ for (let seed = 1; seed <= SEEDS; seed++) {
   });
 }
 
-test("hold: without the setting, the newest format is enabled at once", async (t) => {
+test("upgrade hold: without hold-upgrades, the newest data format is enabled immediately", async (t) => {
   const three = threeHosts(t);
   three.site.chooseBackup = () => simBackup({ a: "1" }, {}, PREVIOUS_LEVEL);
   await founded(t, three);
   await untilAll(three.site, NEWEST, false);
 });
 
-test("hold: finishing needs every member, a dry run changes nothing, and a repeat is harmless", async (t) => {
+test("upgrade hold: finishUpgrade needs every member up, supports a dry run and is idempotent", async (t) => {
   const { site, n3 } = await held(t);
   n3.crash();
   await site.stage.runFor(3000);
@@ -108,7 +108,7 @@ test("hold: finishing needs every member, a dry run changes nothing, and a repea
   assert.deepEqual(again, { previousFormat: NEWEST, format: NEWEST });
 });
 
-test("hold: a feature of the held format names the command that finishes the upgrade", async (t) => {
+test("upgrade hold: a request that needs the new format fails, and the error names finish-upgrade", async (t) => {
   const { site } = await held(t);
   for (let from = 0; from <= 20_000; from += 125) {
     const success = Array.from({ length: 125 }, (_, at) => op.put(`many/${from + at}`, ""));
@@ -136,7 +136,7 @@ test("hold: a feature of the held format names the command that finishes the upg
   assert.deepEqual(isTimed, [true, false]);
 });
 
-test("hold: a leader that loses its finish keeps the new format, runs on, and can finish again", async (t) => {
+test("upgrade hold: a leader whose finishUpgrade entry is lost rejoins with the new format, and a retry succeeds", async (t) => {
   const { site } = await held(t);
   const leader = site.hosts.find((host) => host.status()?.role === "leader");
   assert.ok(leader !== undefined);
@@ -168,7 +168,7 @@ test("hold: a leader that loses its finish keeps the new format, runs on, and ca
   await site.checkWrites();
 });
 
-test("hold: outlasts a recovery that loses the only member with the setting", async (t) => {
+test("upgrade hold: survives a quorum recovery that loses the only member with hold-upgrades set", async (t) => {
   const { site, n1, n2, n3 } = await held(t);
   const { scheduler, streams } = site.stage;
   for (const host of [n1, n2]) host.swapDisk();
@@ -191,7 +191,7 @@ test("hold: outlasts a recovery that loses the only member with the setting", as
 });
 
 for (const entries of [1, 2, 3]) {
-  test(`hold: a new cluster gets the newest format if its leader dies at entry ${entries}`, async (t) => {
+  test(`upgrade hold: a new cluster gets the newest format even if its leader dies at entry ${entries}`, async (t) => {
     const { site } = threeHosts(t);
     for (const host of site.hosts) setHold(host, true);
     site.startAll();

@@ -23,7 +23,7 @@ async function initCutFrom(site: SimSite, hosts: readonly SimNode[]): Promise<Si
   return run;
 }
 
-test("init: blank nodes wait for it, and refuse clients with the next step", async (t) => {
+test("init: nodes without data wait for init, and reject clients with an error that names the command", async (t) => {
   const { site, n1 } = threeHosts(t);
   site.startAll();
   const refusals: unknown[] = [];
@@ -46,7 +46,7 @@ test("init: a second call changes nothing", async (t) => {
   await site.checkWrites();
 });
 
-test("init: two calls at once both succeed, with one lineage", async (t) => {
+test("init: two concurrent calls both succeed and create a single cluster", async (t) => {
   for (let seed = 0; seed < sampled(4); seed++) {
     const { site, n3 } = threeHosts(t, seed);
     site.startAll();
@@ -60,7 +60,7 @@ test("init: two calls at once both succeed, with one lineage", async (t) => {
   }
 });
 
-test("init: it reserves nothing while a listed node is down", async (t) => {
+test("init: fails without reserving any node if a listed node is down", async (t) => {
   const { site, n1, n2 } = threeHosts(t);
   n1.start();
   n2.start();
@@ -70,7 +70,7 @@ test("init: it reserves nothing while a listed node is down", async (t) => {
   assert.ok(!site.hosts.some((host) => isReserved(host)));
 });
 
-test("init: it refuses nodes whose lists differ", async (t) => {
+test("init: fails if the nodes' initial-cluster settings differ", async (t) => {
   const { site, n3 } = threeHosts(t);
   n3.settings = { ...n3.settings, initialCluster: n3.settings.initialCluster.slice(1) };
   site.startAll();
@@ -81,7 +81,7 @@ test("init: it refuses nodes whose lists differ", async (t) => {
 });
 
 for (const fault of ["crash", "wipe"] as const) {
-  test(`init: it recovers from its own death and a node's ${fault} after any step`, async (t) => {
+  test(`init: a retry succeeds after the command is killed at any step, together with a node ${fault}`, async (t) => {
     // Three reservations, then three directories.
     for (let step = 1; step <= 6; step++) {
       const { site } = threeHosts(t, step);
@@ -102,7 +102,7 @@ for (const fault of ["crash", "wipe"] as const) {
   });
 }
 
-test("init: once one node has its directory, the others follow without it", async (t) => {
+test("init: once one node has bootstrapped, the other nodes follow even if the command dies", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n2, n3]);
   await site.until("n1 has founded", () => n1.volume.member !== null);
@@ -111,7 +111,7 @@ test("init: once one node has its directory, the others follow without it", asyn
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("init: a late message of an earlier call cannot found a second lineage", async (t) => {
+test("init: a delayed message from an earlier call cannot create a second cluster", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const { streams } = site.stage;
   const early = await initCutFrom(site, [n1, n2, n3]);
@@ -133,7 +133,7 @@ test("init: a late message of an earlier call cannot found a second lineage", as
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("init: two wiped disks of three never yield an empty cluster", async (t) => {
+test("init: does not create an empty cluster after two of three disks are wiped", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   wipe(n1, n2);
   await site.stage.runFor(3 * SIM_REPLACE_MS);
@@ -146,7 +146,7 @@ test("init: two wiped disks of three never yield an empty cluster", async (t) =>
   assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
 });
 
-test("init: a node that was only reserved still remembers a cluster that ran without it", async (t) => {
+test("init: fails if a node holds a reservation for an earlier cluster that may have run without it", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n3]);
   n3.crash();
@@ -162,7 +162,7 @@ test("init: a node that was only reserved still remembers a cluster that ran wit
   assert.ok(site.hosts.every(({ volume }) => volume.member === null));
 });
 
-test("init: members that are not listed keep it from founding again", async (t) => {
+test("init: fails while a member outside initial-cluster still has the cluster's data", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   site.addHost({ name: "n4", machine: "n4" }).start();
   await site.untilVoters();

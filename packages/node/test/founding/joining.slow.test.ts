@@ -28,7 +28,7 @@ function hostOfLeader(site: SimSite): SimNode {
   return host;
 }
 
-test("joining: a wiped node replaces its member after the silence, and not before", async (t) => {
+test("joining: a wiped node replaces its old member only after that member has been silent for the timeout", async (t) => {
   const { site, n3 } = await founded(t);
   wipe(n3);
   await site.stage.runFor(SIM_REPLACE_MS - 500);
@@ -41,7 +41,7 @@ test("joining: a wiped node replaces its member after the silence, and not befor
   await site.checkWrites();
 });
 
-test("joining: every node can be wiped in turn with an operator's consent, and then all can move", async (t) => {
+test("joining: all nodes can be wiped in turn with operator confirmation, and then move to new addresses", async (t) => {
   const { site } = await founded(t);
   site.keepConfirming();
   for (const host of site.hosts) {
@@ -62,7 +62,7 @@ test("joining: every node can be wiped in turn with an operator's consent, and t
   await site.untilVoters();
 });
 
-test("joining: a disk that is wiped again during its replacement leaves nothing behind", async (t) => {
+test("joining: a node that is wiped again during its replacement leaves no stale member", async (t) => {
   const { site, n3 } = await founded(t);
   n3.swapDisk();
   await killWhenAdmitted(site, n3);
@@ -71,7 +71,7 @@ test("joining: a disk that is wiped again during its replacement leaves nothing 
   await site.untilVoters();
 });
 
-test("joining: a replacement resumes under another leader", async (t) => {
+test("joining: a member replacement resumes after the leader crashes", async (t) => {
   const { site, n3 } = await founded(t);
   n3.swapDisk();
   await killWhenAdmitted(site, n3);
@@ -80,7 +80,7 @@ test("joining: a replacement resumes under another leader", async (t) => {
   await site.untilVoters();
 });
 
-test("joining: a new host becomes a voter, even if it is down until the leader gives up", async (t) => {
+test("joining: a new node becomes a voter even if it was down when the leader's catch-up attempt timed out", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   await killWhenAdmitted(site, n4);
@@ -89,7 +89,7 @@ test("joining: a new host becomes a voter, even if it is down until the leader g
   await site.untilVoters();
 });
 
-test("joining: a second machine with the name of a healthy member waits", async (t) => {
+test("joining: a second machine with the name of a healthy member is not admitted", async (t) => {
   const { site } = await founded(t);
   const twins = ["n1", "n2", "n3"].map((name) => site.addHost({ name, machine: `twin-${name}` }));
   site.startAll();
@@ -100,7 +100,7 @@ test("joining: a second machine with the name of a healthy member waits", async 
   }
 });
 
-test("joining: of two blank machines with one name, one gets in and stays", async (t) => {
+test("joining: of two empty nodes with the same name, exactly one is admitted and stays a member", async (t) => {
   const { site, n3 } = await founded(t);
   const twin = site.addHost({ name: "n3", machine: "twin" });
   wipe(n3, twin);
@@ -111,7 +111,7 @@ test("joining: of two blank machines with one name, one gets in and stays", asyn
   assert.equal([n3, twin].filter(({ volume }) => volume.member !== null).length, 1);
 });
 
-test("joining: a member that responds again during its replacement stays", async (t) => {
+test("joining: a member that comes back while it is being replaced stays a voter", async (t) => {
   const { site, n3 } = await founded(t);
   const twin = site.addHost({ name: "n3", machine: "twin" });
   n3.crash();
@@ -123,7 +123,7 @@ test("joining: a member that responds again during its replacement stays", async
   assert.deepEqual([site.isVoter(n3), site.isVoter(twin)], [true, false]);
 });
 
-test("joining: a new leader does not count the silence before its term", async (t) => {
+test("joining: a new leader restarts the timeout for replacing an unresponsive member", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   site.addHost({ name: "n3", machine: "twin" });
   for (const host of [n1, n2, n3]) host.crash();
@@ -133,7 +133,7 @@ test("joining: a new leader does not count the silence before its term", async (
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("joining: an old disk that comes back is refused, and is told who replaced it", async (t) => {
+test("joining: a node with a replaced member's old disk is rejected, and the error names the replacement", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const old = n3.swapDisk();
   n3.start();
@@ -147,7 +147,7 @@ test("joining: an old disk that comes back is refused, and is told who replaced 
   await site.untilVoters([n1, n2, n3]);
 });
 
-test("joining: a removed member stays out with its data, and joins as a new one without", async (t) => {
+test("joining: a removed member cannot rejoin with its old data, but joins as a new member once wiped", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   n4.start();
@@ -162,7 +162,7 @@ test("joining: a removed member stays out with its data, and joins as a new one 
   await site.untilVoters();
 });
 
-test("joining: the successor of a learner gets no vote", async (t) => {
+test("joining: a node that replaces a learner stays a learner", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   const change = { kind: "add", id: "n4", address: n4.address, asLearner: true } as const;
@@ -187,7 +187,7 @@ test("joining: a node that the leader cannot reach at its address is not added",
   assert.match(n4.waiting()?.text ?? "", /does not find it at its advertised address: elsewhere/u);
 });
 
-test("joining: a cluster that was made with --bootstrap can switch to it", async (t) => {
+test("joining: a cluster created with --bootstrap can switch to auto-join", async (t) => {
   const three = threeHosts(t);
   const configuration = configurationOf({ voters: ["n1", "n2", "n3"] });
   for (const { volume, settings } of three.site.hosts) {
@@ -201,7 +201,7 @@ test("joining: a cluster that was made with --bootstrap can switch to it", async
 });
 
 for (const side of ["leader", "joiner"] as const) {
-  test(`joining: with replacement off on the ${side}, the node names the command for it`, async (t) => {
+  test(`joining: with auto-replace off on the ${side}, a wiped node prints the member replace command`, async (t) => {
     const three = threeHosts(t);
     const { site, n1, n2, n3 } = three;
     for (const host of side === "leader" ? [n1, n2] : [n3]) {
@@ -221,7 +221,7 @@ for (const side of ["leader", "joiner"] as const) {
   });
 }
 
-test("joining: a node whose id was removed before it heard of its admission draws another", async (t) => {
+test("joining: a node picks a new id if its first id was removed before the node learned of its admission", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   site.onChange = () => n4.crash();
@@ -235,7 +235,7 @@ test("joining: a node whose id was removed before it heard of its admission draw
   assert.notEqual(n4.volume.member?.id, id);
 });
 
-test("joining: a directory that is covered during the request does not become a member's", async (t) => {
+test("joining: a data directory that a volume is mounted over during the join request gets no member data", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   const [late, covered] = [n4.swapDisk(), n4.volume];

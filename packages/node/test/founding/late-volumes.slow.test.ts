@@ -55,7 +55,7 @@ for (const [size, limit] of [
   [5, 2],
   [7, 3],
 ] as const) {
-  test(`late volumes: of ${size} members, ${limit} are replaced, and the quorum survives their return`, async (t) => {
+  test(`late volume mounts: at most ${limit} of ${size} members are auto-replaced, so the quorum survives the mounts`, async (t) => {
     const site = await foundedWith(t, size);
     const mounts = [];
     for (const host of site.hosts.slice(0, limit)) {
@@ -77,7 +77,7 @@ for (const [size, limit] of [
   });
 }
 
-test("late volumes: a silent voter counts against the limit", async (t) => {
+test("late volume mounts: an unresponsive voter counts against the limit on automatic replacements", async (t) => {
   const site = await foundedWith(t, 5);
   const [n1, n2, n3] = site.hosts;
   assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
@@ -92,7 +92,7 @@ test("late volumes: a silent voter counts against the limit", async (t) => {
 });
 
 for (const way of ["promote", "force"] as const) {
-  test(`late volumes: shrinking to a provisional quorum needs ${way}`, async (t) => {
+  test(`late volume mounts: a removal that makes the quorum depend on unconfirmed replacements needs ${way}`, async (t) => {
     const site = await foundedWith(t, 5);
     for (const host of site.hosts.slice(3)) {
       wipe(host);
@@ -117,7 +117,7 @@ for (const way of ["promote", "force"] as const) {
   });
 }
 
-test("late volumes: an operator confirms a replacement, before or after it", async (t) => {
+test("late volume mounts: an operator can confirm a member replacement in advance or afterwards", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   wipe(n3);
   await site.untilVoters();
@@ -137,7 +137,7 @@ test("late volumes: an operator confirms a replacement, before or after it", asy
   assert.deepEqual(provisionalIds(site), [n1.volume.member?.id]);
 });
 
-test("late volumes: a volume that returns after its replacement joins again once it is emptied", async (t) => {
+test("late volume mounts: a node whose old volume appears after it was replaced rejoins once the volume is wiped", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.untilVoters();
@@ -148,7 +148,7 @@ test("late volumes: a volume that returns after its replacement joins again once
   await site.checkWrites();
 });
 
-test("late volumes: a removed host that boots blank counts against the limit", async (t) => {
+test("late volume mounts: a removed host that boots without data is subject to the limit on automatic replacements", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   n4.start();
@@ -164,7 +164,7 @@ test("late volumes: a removed host that boots blank counts against the limit", a
   await site.untilVoters();
 });
 
-test("late volumes: a waiting node uses a volume that appears, and adds no learner", async (t) => {
+test("late volume mounts: a waiting node resumes from its volume once mounted, without a membership change", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.stage.runFor(SIM_REPLACE_MS / 2);
@@ -176,8 +176,8 @@ test("late volumes: a waiting node uses a volume that appears, and adds no learn
 });
 
 for (const isConfirmed of [false, true]) {
-  const successor = isConfirmed ? "a confirmed successor" : "a successor";
-  test(`late volumes: ${successor} that a volume covers just as it is added is removed`, async (t) => {
+  const successor = isConfirmed ? "a confirmed replacement member" : "a replacement member";
+  test(`late volume mounts: ${successor} is removed if the original volume appears just as it is added`, async (t) => {
     const { site, n2, n3 } = await founded(t);
     if (isConfirmed) {
       wipe(n2);

@@ -32,7 +32,7 @@ async function found(machine: Machine, settings: RawSettings = {}): Promise<stri
   return `${config.nodeId} ${config.listenAddress} ${config.advertiseAddress}`;
 }
 
-test("own name: a blank node finds itself by host name, or by an address", async () => {
+test("name detection: a node without data finds its initial-cluster entry by host name or by address", async () => {
   const n2 = "n2 b.example:7001 b.example:7001";
   for (const hostname of ["b.example", "B", "n2", "n2.internal"]) {
     assert.equal(await found(machineOf(hostname)), n2);
@@ -43,19 +43,19 @@ test("own name: a blank node finds itself by host name, or by an address", async
   assert.equal(everywhere, "n2 0.0.0.0:7001 b.example:7001");
 });
 
-test("own name: a pod beyond the list has the address that its StatefulSet gives it", async () => {
+test("name detection: a pod that is not in initial-cluster derives its address from the StatefulSet's pattern", async () => {
   const pods = { "initial-cluster": "db-0=db-0.db.svc:7001,db-1=db-1.db.svc:7001" };
   assert.equal(await found(machineOf("db-4"), pods), "db-4 db-4.db.svc:7001 db-4.db.svc:7001");
 });
 
-test("own name: a node that cannot tell refuses, and says what to set", async () => {
+test("name detection: fails with an explanation if no entry or several entries match the machine", async () => {
   await assert.rejects(found(machineOf("b.other", "10.0.0.9")), /lists neither .* \(b\.other\)/u);
   await assert.rejects(found(machineOf("box", "10.0.0.1", "10.0.0.2")), /n1, n2 are all on this/u);
   const unresolved = { "initial-cluster": "n1=later.example:7001" };
   await assert.rejects(found(machineOf("box"), unresolved), NoNameYetError);
 });
 
-test("own name: a node with data has the name in its directory, whatever the machine", async (t) => {
+test("name detection: a node with data takes its name from the data directory, not from the machine", async (t) => {
   const directory = temporaryFolder(t);
   const configuration = configurationOf({ voters: [] });
   const nodeId = "n2.0a1b2c";
@@ -64,7 +64,7 @@ test("own name: a node with data has the name in its directory, whatever the mac
   assert.equal(own, "n2 b.example:7001 b.example:7001");
 });
 
-test("auto-join: a new name needs an address, and the first-start flags are refused", () => {
+test("auto-join: an unlisted node needs an advertised address, and --bootstrap and --join are rejected", () => {
   const parse = (settings: RawSettings) => parseNodeConfig({ ...SETTINGS, ...settings });
   assert.equal(parse({ name: "n4", advertise: "d.example:1" }).listenAddress, "d.example:1");
   assert.throws(() => parse({ name: "n4" }), /does not include this node/u);

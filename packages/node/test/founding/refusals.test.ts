@@ -15,7 +15,7 @@ function reservation({ hosts }: Operator["site"]): FoundRequest {
   return { type: "Found", requestId: 1, step: "reserve", ballot: 1, founders };
 }
 
-test("waiting node: refuses what does not fit its disk, its list or its reservation", () =>
+test("uninitialized node: rejects init requests that conflict with its data directory, member list or reservation", () =>
   operate(3, async ({ site, target, host }) => {
     const reserve = reservation(site);
     const addresses = host(1).settings.initialCluster;
@@ -54,7 +54,7 @@ test("waiting node: refuses what does not fit its disk, its list or its reservat
     await assert.rejects(replyTo(foreign, address, STATUS), /belongs to cluster \S+, not other/u);
   }));
 
-test("waiting node: promises nothing once a volume covers its directory", () =>
+test("uninitialized node: rejects an init reservation once a volume is mounted over its data directory", () =>
   operate(3, async ({ site, target, host }) => {
     const [reserve, { address, volume }] = [reservation(site), host(1)];
     host(1).mount(host(3).swapDisk());
@@ -62,7 +62,7 @@ test("waiting node: promises nothing once a volume covers its directory", () =>
     assert.deepEqual(volume.record?.reservations, []);
   }));
 
-test("waiting node: promises nothing once it has seen the cluster", () =>
+test("uninitialized node: rejects an init reservation once it has seen that the cluster exists", () =>
   operate(2, async ({ site, target, host, sleep }) => {
     await initCluster(target);
     host(1).swapDisk();
@@ -75,7 +75,7 @@ test("waiting node: promises nothing once it has seen the cluster", () =>
     );
   }));
 
-test("cluster search: ignores a malformed address, and reports a leader that has gone", () =>
+test("cluster discovery: ignores a malformed address, and reports a leader that has become unreachable", () =>
   operate(1, async ({ target, host }) => {
     await initCluster(target);
     const search = new ClusterSearch(target, target.endpoints, "n2:7001");

@@ -34,7 +34,7 @@ async function soleMember(folder: string): Promise<NodeOptions> {
   return { id: "a", members: { a: `127.0.0.1:${port}` }, dataDirectory: join(folder, "a") };
 }
 
-test("restoreFrom: keys, leases and the application's state return, and history and sessions do not", async (t) => {
+test("restoreFrom: restores keys, leases and application state, but not key history or sessions", async (t) => {
   const restoreFrom = join(temporaryFolder(t), "backup.snap");
   const indexes = new Set<number>();
   const application = (): Journal => {
@@ -76,7 +76,7 @@ test("restoreFrom: keys, leases and the application's state return, and history 
   assert.equal((await client.get("leased", PATIENT)).found, null);
 });
 
-test("restoreFrom: a node without the backup's application or a key refuses before it founds", async (t) => {
+test("restoreFrom: a node that lacks the application or the cluster key that the backup needs fails to start", async (t) => {
   const folder = temporaryFolder(t);
   const restoreFrom = join(folder, "backup.snap");
   await using old = await startCluster({ size: 1, secure: true, application: () => new Journal() });
@@ -100,7 +100,7 @@ test("restoreFrom: a node without the backup's application or a key refuses befo
   assert.equal(node.status().security?.isAuthEnabled, true);
 });
 
-test("restoreFrom: a restart keeps later writes, and other data or a bad file is refused", async (t) => {
+test("restoreFrom: a restart keeps later writes, and a different backup or an invalid file is rejected", async (t) => {
   const folder = temporaryFolder(t);
   const [monday = "", tuesday = ""] = ["monday", "tuesday"].map((day) => {
     fs.writeFileSync(join(folder, day), simBackup({ day }).bytes);

@@ -34,12 +34,12 @@ function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
   return { directory, stage, intake, reply: JSON.stringify(reply) };
 }
 
-test("restore: the node itself refuses too many keys, and a revision that would not rise", (t) => {
+test("restore: a node rejects a backup with too many keys for its memory, or a start revision that is too low", (t) => {
   assert.match(upload(t, { keys: 1e6 }).reply, /needs at least 286 MiB/u);
   assert.match(upload(t, { revision: 1 }).reply, /its revision 1 is not below 1/u);
 });
 
-test("restore: a stop before or during the write of the first state leaves no file", async (t) => {
+test("restore: stopping before or during the write of the initial snapshot leaves no file", async (t) => {
   for (const hasBegun of [false, true]) {
     const { directory, stage, intake } = upload(t);
     // The write begins after a few promises, and cannot end before the event loop turns.
@@ -50,7 +50,7 @@ test("restore: a stop before or during the write of the first state leaves no fi
   }
 });
 
-test("restore: an application's state needs memory twice, and the store's does not", () => {
+test("restore: the memory check counts application state twice and key-value data once", () => {
   const backup = { sizeBytes: 200 * 2 ** 20, keys: 0 };
   const withApplication = { ...backup, applicationBytes: backup.sizeBytes };
   assert.equal(refuseForMemory(backup, 512 * 2 ** 20), null);

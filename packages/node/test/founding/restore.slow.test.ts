@@ -63,7 +63,7 @@ function kill(site: SimSite, { process, machine }: SimInit): void {
   site.stage.streams.down(machine, true);
 }
 
-test("restore: the new lineage has the keys, higher revisions, and names what it replaces", async (t) => {
+test("restore: the restored cluster has the backup's keys and higher revisions, and records the clusters it replaces", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   const { first, isNew, origin } = succeeded(await site.initialize()) as RestoreResult;
   assert.ok(isNew && first !== null && first.revision >= 1.9e15);
@@ -76,7 +76,7 @@ test("restore: the new lineage has the keys, higher revisions, and names what it
   assert.equal(site.leader()?.revision, revision);
 });
 
-test("restore: a copy under another cluster id replaces nothing", async (t) => {
+test("restore: restoring under a different cluster id does not mark the original cluster as replaced", async (t) => {
   const { site, n1 } = blankHosts(t, simBackup({ day: "monday" }, { clusterId: "production" }));
   succeeded(await site.initialize());
   assert.deepEqual(Object.keys(originOf(n1) ?? {}), ["id", "founders"]);
@@ -87,7 +87,7 @@ test("restore: a clock that is behind the backup does not lower the revision", a
   assert.equal(succeeded(await site.initialize()).leader.revision, 2e15);
 });
 
-test("restore: a cluster with data refuses, also if that data is from another backup", async (t) => {
+test("restore: fails on a cluster that already has data, even data from another backup", async (t) => {
   for (const earlier of [null, TUESDAY]) {
     const { site } = await founded(t, blankHosts(t, earlier));
     site.chooseBackup = () => MONDAY;
@@ -99,7 +99,7 @@ test("restore: a cluster with data refuses, also if that data is from another ba
 });
 
 for (const step of Object.keys(STEPS)) {
-  test(`restore: the command is killed once a node is ${step}, and init creates no empty cluster`, async (t) => {
+  test(`restore: if the command is killed once a node is ${step}, a later init does not create an empty cluster`, async (t) => {
     const { site } = blankHosts(t, MONDAY);
     await strikeAt(site, step, (_host, run) => kill(site, run));
     site.chooseBackup = () => null;
@@ -112,7 +112,7 @@ for (const step of Object.keys(STEPS)) {
     assert.deepEqual([await dayOf(site), memberIds(site)], ["monday", ["n1", "n2", "n3"]]);
   });
 
-  test(`restore: a node crashes once it is ${step}, and the command carries on`, async (t) => {
+  test(`restore: completes even if a node crashes right after the "${step}" step`, async (t) => {
     const { site } = blankHosts(t, MONDAY);
     const run = await strikeAt(site, step, (host) => {
       host.crash();
@@ -142,7 +142,7 @@ test("restore: a node that crashes during the upload gets the backup again", asy
   assert.equal(await dayOf(site), "monday");
 });
 
-test("restore: another backup takes the place of an abandoned one", async (t) => {
+test("restore: a different backup can be restored after an interrupted restore", async (t) => {
   const { site } = blankHosts(t, MONDAY);
   await strikeAt(site, "prepared", (_host, run) => kill(site, run));
   site.chooseBackup = () => TUESDAY;
@@ -150,7 +150,7 @@ test("restore: another backup takes the place of an abandoned one", async (t) =>
   assert.equal(await dayOf(site), "tuesday");
 });
 
-test("restore: a restore that is resumed much later gets a current revision", async (t) => {
+test("restore: a restore that is resumed much later derives its start revision from the current time", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await strikeAt(site, "prepared", (_host, run) => kill(site, run));
   const planned = n1.waiting()?.reservation?.restore?.revision ?? Infinity;
@@ -160,7 +160,7 @@ test("restore: a restore that is resumed much later gets a current revision", as
   assert.ok(succeeded(await site.initialize()).leader.revision >= planned + 3600e6);
 });
 
-test("restore: two calls at once with one backup both succeed", async (t) => {
+test("restore: two concurrent restores of the same backup both succeed", async (t) => {
   for (let seed = 0; seed < sampled(4); seed++) {
     const { site, n3 } = blankHosts(t, MONDAY, seed);
     await site.stage.runFor(100);
@@ -173,7 +173,7 @@ test("restore: two calls at once with one backup both succeed", async (t) => {
   }
 });
 
-test("restore: nodes refuse bytes that are not the announced backup, and stay blank", async (t) => {
+test("restore: nodes reject an upload that does not match the announced backup, and stay empty", async (t) => {
   const damaged = Uint8Array.from(MONDAY.bytes, (byte, at) => (at === 1500 ? byte ^ 1 : byte));
   const cases: readonly (readonly [UploadSource, RegExp])[] = [
     [
@@ -195,7 +195,7 @@ test("restore: nodes refuse bytes that are not the announced backup, and stay bl
   succeeded(await site.initialize());
 });
 
-test("restore: a reserved node that has lost its state joins instead of founding with an empty log", async (t) => {
+test("restore: a node that lost its staged backup joins as a new member instead of bootstrapping an empty log", async (t) => {
   const { site, n1, n3 } = blankHosts(t, MONDAY);
   let victim = n1;
   const run = await strikeAt(site, "created", (first) => {
@@ -210,7 +210,7 @@ test("restore: a reserved node that has lost its state joins instead of founding
   assert.match(victim.status()?.nodeId ?? "", /^n\d\./u);
 });
 
-test("restore: some of the listed nodes can found, and the others join them", async (t) => {
+test("restore: can run on a subset of the listed nodes, and the other nodes join afterwards", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const { scheduler, streams } = site.stage;
   n1.start();
@@ -235,7 +235,7 @@ test("restore: some of the listed nodes can found, and the others join them", as
   assert.equal(await dayOf(site), "monday");
 });
 
-test("restore: members of the replaced lineage do not draw in a reserved node", async (t) => {
+test("restore: a node that is being restored does not join the old cluster when that cluster returns", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const backup = simBackup({ day: "monday" }, { origin: originOf(n1)?.id ?? "" });
   const old = site.hosts.map((host) => host.swapDisk());
@@ -252,7 +252,7 @@ test("restore: members of the replaced lineage do not draw in a reserved node", 
   assert.match(n3.waiting()?.text ?? "", /is being restored/u);
 });
 
-test("restore: a state from an archive starts above its later lineages, and replaces them", async (t) => {
+test("restore: an archive restore starts above the revisions of later archived clusters, and marks them replaced", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await strikeAt(site, "prepared", (_, init) => kill(site, init));
   // Ahead of the clock, but near enough to the abandoned revision for that to be resumed.

@@ -8,7 +8,7 @@ import { founded } from "./sites.ts";
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 100 : 2;
 
-test("founding: seeded runs keep one lineage and every acknowledged write, and heal", async () => {
+test("bootstrap simulation: runs with disk wipes end in one healthy cluster with every acknowledged write", async () => {
   const reports: FoundingReport[] = [];
   for (let seed = 1; seed <= LAST_SEED; seed++) {
     const report = await simulateFounding(seed).catch((cause: unknown) => {
@@ -26,7 +26,7 @@ test("founding: seeded runs keep one lineage and every acknowledged write, and h
   assert.equal((await simulateFounding(2)).digest, reports[1]?.digest, "a seed does not repeat");
 });
 
-test("founding: seeded runs of racing restores end with the data of exactly one backup", async () => {
+test("bootstrap simulation: racing restores end with the data of exactly one backup", async () => {
   for (let seed = 1; seed <= (IS_LONG ? LAST_SEED : 1); seed++) {
     await simulateFounding(seed, null, true).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
@@ -34,7 +34,7 @@ test("founding: seeded runs of racing restores end with the data of exactly one 
   }
 });
 
-test("founding: seeded runs with late volumes keep the quorum, and leave no learner", async () => {
+test("bootstrap simulation: runs with late volume mounts keep the quorum and leave no learner", async () => {
   const reports = [];
   for (let seed = 1; seed <= (IS_LONG ? LAST_SEED : 4); seed++) {
     const report = await simulateLateVolumes(seed).catch((cause: unknown) => {
@@ -53,7 +53,7 @@ test("founding: seeded runs with late volumes keep the quorum, and leave no lear
   assert.equal((await simulateLateVolumes(1)).digest, reports[0]?.digest, "a seed does not repeat");
 });
 
-test("founding: the runs notice an acknowledged write that is gone", async (t) => {
+test("bootstrap simulation: the checker detects a lost acknowledged write", async (t) => {
   const { site } = await founded(t);
   await site.request((client) => client.delete("key/0"));
   await assert.rejects(site.checkWrites(), { invariant: "Acknowledged Writes Survive" });

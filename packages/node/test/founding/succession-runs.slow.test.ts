@@ -6,7 +6,7 @@ import { simulateSuccession } from "../../../sim/src/founding/succession-run.ts"
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const SEEDS = IS_LONG ? Array.from({ length: 100 }, (_, at) => at + 1) : [4, 5];
 
-test("succession: seeded runs stop every old member, and no client goes back", async () => {
+test("cluster replacement simulation: every old member stops, and no client returns to the old cluster", async () => {
   const reports: SuccessionReport[] = [];
   for (const seed of SEEDS) {
     const report = await simulateSuccession(seed).catch((cause: unknown) => {
@@ -22,7 +22,7 @@ test("succession: seeded runs stop every old member, and no client goes back", a
   }
 });
 
-test("succession: the runs notice a successor that does not name its predecessor", async () => {
+test("cluster replacement simulation: the checker detects a new cluster that does not record its predecessor", async () => {
   await assert.rejects(simulateSuccession(1, { forgetsOrigin: true }), {
     name: "InvariantViolation",
   });

@@ -57,7 +57,7 @@ function helloOfSuccessor(origin: string, changes: Partial<Hello> = {}): Hello {
   return clientHello({ ...who, origin: "successor", replaces: [origin], ...changes });
 }
 
-test("successor: a majority of old daemons exits for good, and their data is kept", async (t) => {
+test("cluster replacement: old daemons exit and refuse to restart, even as a majority, but keep their data", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const [first, ...others] = cluster.nodes;
   assert.ok(first !== undefined);
@@ -88,7 +88,7 @@ test("successor: a majority of old daemons exits for good, and their data is kep
   await assert.rejects(client.get("colour", { timeoutMs: 1000 }));
 });
 
-test("successor: an embedded node reports that it was replaced, and does not start again", async (t) => {
+test("cluster replacement: an embedded node reports that its cluster was replaced, and refuses to restart", async (t) => {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const options = { id: "n1", clusterId: "test", members: { n1: address } };
   const dataDirectory = join(temporaryFolder(t), "n1");
@@ -104,7 +104,7 @@ test("successor: an embedded node reports that it was replaced, and does not sta
   });
 });
 
-test("successor: under TLS only a node of the cluster is believed", async (t) => {
+test("cluster replacement: under TLS, only a peer with the cluster's node certificate can announce a replacement", async (t) => {
   const [plain] = await localConfigs(t, 1);
   const server = await startOne(t, await withCertificate(plain, true));
   const origin = await eventually("an origin", () => server.status().origin ?? undefined);
@@ -126,7 +126,7 @@ test("successor: under TLS only a node of the cluster is believed", async (t) =>
   assert.ok(existsSync(join(plain.dataDirectory, REPLACED_FILE)));
 });
 
-test("successor: a client moves to one only at its own endpoints", async (t) => {
+test("cluster replacement: a client switches to the new cluster only through its configured endpoints", async (t) => {
   const [old, other] = await startServers(t, 2);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const tool = clientOf(t, old.listenAddress);
@@ -144,7 +144,7 @@ test("successor: a client moves to one only at its own endpoints", async (t) => 
   assert.equal((await both.get("colour")).found, null);
 });
 
-test("successor: the longest line of predecessors fits into a hello beside all epochs", () => {
+test("cluster replacement: a handshake with the maximum number of predecessors and epochs fits in 4 KiB", () => {
   const ids = Array.from({ length: 20 }, (_, at) => String(at).padEnd(32, "f"));
   const { replaces = [] } = replacing({ origin: "0".repeat(32), replaces: ids });
   assert.equal(replaces.length, REPLACES_MAX);

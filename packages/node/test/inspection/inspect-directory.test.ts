@@ -85,7 +85,7 @@ async function crashedFollower(t: TestContext): Promise<string> {
   return image;
 }
 
-test("data verify: rebuilds the state that the node had, and shows no key", async (t) => {
+test("data verify: rebuilds the node's state and hash, and reveals no key in its report", async (t) => {
   const { directory, status } = await stoppedNode(t);
   const report = await examine(t, directory);
   assert.partialDeepStrictEqual(report, {
@@ -102,7 +102,7 @@ test("data verify: rebuilds the state that the node had, and shows no key", asyn
   assert.doesNotMatch(JSON.stringify(report), /secret/u);
 });
 
-test("data verify: finds a changed, a cut and a missing snapshot; inspect finds the last two", async (t) => {
+test("data verify: detects a corrupt snapshot, while data inspect detects only a truncated or missing snapshot", async (t) => {
   const { directory, snapshot } = await stoppedNode(t);
   place.flipByte(snapshot, 1000);
   assert.equal((await examine(t, directory, false))["verdict"], "intact");
@@ -125,7 +125,7 @@ test("data verify: finds the snapshot that an interrupted restore has not moved 
   assert.partialDeepStrictEqual(await examine(t, directory), { verdict: "intact", stateHash });
 });
 
-test("data inspect: reads the write-ahead log of a crash, and leaves it as it is", async (t) => {
+test("data inspect: reads a crashed node's write-ahead log without modifying it", async (t) => {
   assert.partialDeepStrictEqual(await examine(t, await crashedFollower(t), false), {
     verdict: "intact",
     currentTerm: "2",
@@ -146,7 +146,7 @@ test("data inspect: a corrupted write-ahead log is reported, and not moved aside
   assert.equal((await examine(t, directory, false))["verdict"], "damaged");
 });
 
-test("data inspect: predicts what a start keeps of a damaged log", async (t) => {
+test("data inspect: predicts which entries of a damaged log a restart will keep", async (t) => {
   const directory = await crashedFollower(t);
   place.change(directory, "UPDATE log SET checksum = 1 WHERE idx = 4");
   assert.partialDeepStrictEqual(await examine(t, directory, false), {
@@ -178,7 +178,7 @@ test("data verify: reports a state that differs from the hash that a leader wrot
   });
 });
 
-test("data verify: refuses a directory that is in use, that changes, or that is none", async (t) => {
+test("data verify: rejects a directory that is in use, changes during the check or is not a data directory", async (t) => {
   const { directory } = await stoppedNode(t);
   const storage = await place.open(directory);
   const scratch = temporaryFolder(t);
@@ -190,7 +190,7 @@ test("data verify: refuses a directory that is in use, that changes, or that is 
   await assert.rejects(examine(t, scratch), { code: "notBootstrapped" });
 });
 
-test("data inspect: says that a directory's lineage was replaced", async (t) => {
+test("data inspect: reports that a restore or recovery has replaced the directory's cluster", async (t) => {
   const directory = place.bootstrapped(t);
   markReplaced(directory, {});
   const report = await examine(t, directory, false);
@@ -198,7 +198,7 @@ test("data inspect: says that a directory's lineage was replaced", async (t) => 
   assert.match(String(report["advice"]), /move its contents elsewhere/u);
 });
 
-test("data verify: checks the data that a sealed survivor has set aside", async (t) => {
+test("data verify: checks the data that an unfinished quorum recovery has set aside", async (t) => {
   const { directory, status } = await stoppedNode(t);
   const survivor = { id: "n1", name: "n1", incarnation: "i", lastLogIndex: 0, lastLogTerm: 0 };
   const log = {
@@ -227,7 +227,7 @@ test("data verify: checks the data that a sealed survivor has set aside", async 
   assert.match(String(report["advice"]), /quorate recover --apply ab12 --lost n2,n3$/u);
 });
 
-test("data verify: describes a waiting node and its reservation", async (t) => {
+test("data verify: reports an uninitialized node and its pending restore reservation", async (t) => {
   const directory = join(temporaryFolder(t), "data");
   const blank = await BlankDirectory.open(place.bootstrapOptions(directory));
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: id }));

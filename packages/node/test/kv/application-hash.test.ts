@@ -14,7 +14,7 @@ function storeWith(hash: () => string, hashVersion = 0): StoreUnderTest {
   return store;
 }
 
-test("application: its hash is computed once for each state", async () => {
+test("application: hash() is called only once until the application's state changes", async () => {
   const hash = mock.fn(() => "hash");
   const store = storeWith(hash);
   const callsAfterStatuses = (): number => {
@@ -29,7 +29,7 @@ test("application: its hash is computed once for each state", async () => {
   assert.equal(callsAfterStatuses(), 3);
 });
 
-test("application: different hashes are a divergence exactly if their versions are equal", () => {
+test("application: different hashes count as divergence only if both members have the same hashVersion", () => {
   const versions = [0, 1, 2, 16, 31];
   for (const ofLeader of versions) {
     const check = storeWith(() => "one", ofLeader).machine.lastCheck;
@@ -61,7 +61,7 @@ function timedMember(costMs: number, salt = "") {
 
 const COMMAND = { kind: "application", command: bytes("") } as const;
 
-test("application: members whose hashes take different times still compare them, within a share of their time", () => {
+test("application: members with slow hash() functions still detect divergence, and spend bounded time on hashing", () => {
   // A member whose hash takes no time computes it at every check, as released versions do.
   for (const [leaderMs, followerMs] of [
     [200, 200],
@@ -91,7 +91,7 @@ test("application: members whose hashes take different times still compare them,
   }
 });
 
-test("application: a restart repeats no hash, and catching up repeats few", () => {
+test("application: hash() is never called during log replay, and rarely during catch-up", () => {
   const hashesOf = (costMs: number, replayIndex: number): number => {
     const { state, store } = timedMember(costMs);
     store.machine.replayThrough(replayIndex);

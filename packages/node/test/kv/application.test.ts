@@ -42,13 +42,13 @@ function storeWith(...commands: string[]): StoreUnderTest {
   return store;
 }
 
-test("application: a command is answered by it, and changes no revision", () => {
+test("application: a command returns the application's reply, and does not change the store's revision", () => {
   const store = storeWith("one ");
   const result = store.apply({ kind: "application", command: bytes("two") });
   assert.deepEqual(result, { kind: "applicationAnswer", revision: 0, answer: bytes("7") });
 });
 
-test("application: a snapshot carries its state, as it was when the snapshot began, in any pieces", async () => {
+test("application: a snapshot contains the application's state as of the start of the snapshot", async () => {
   for (const length of [0, 1, 5000]) {
     const text = "x".repeat(length);
     const store = storeWith(text);
@@ -65,7 +65,7 @@ test("application: a snapshot carries its state, as it was when the snapshot beg
   }
 });
 
-test("application: a node without it neither passes over its commands nor takes its snapshot", () => {
+test("application: a node without the application fails on application commands and snapshots", () => {
   const stream = readAll(storeWith("one").machine.snapshot());
   const plain = storeAt(2);
   plain.put("key", "value");
@@ -97,7 +97,7 @@ class Aliasing implements Application {
   }
 }
 
-test("application: it shares no memory with log entries, replies or snapshots", async () => {
+test("application: the application's buffers are never shared with log entries, replies or snapshots", async () => {
   const machine = new KvStateMachine(new Aliasing());
   const envelope = { clusterTimeMs: 0, session: null };
   const entryOf = (index: number, command: KvCommand): LogEntry => ({
@@ -119,7 +119,7 @@ test("application: it shares no memory with log entries, replies or snapshots", 
   assert.deepEqual(restored.state, bytes("a"));
 });
 
-test("application: a promise, or a state that is not bytes, is a failure that lasts", async () => {
+test("application: a method that returns a promise or the wrong type fails the application permanently", async () => {
   const wrongResults = [
     ["apply", () => Promise.reject(new Error("late")), /apply\(\) returned a promise/u],
     ["save", () => "text", /save\(\) returned 'text' instead of a Uint8Array/u],
@@ -137,7 +137,7 @@ test("application: a promise, or a state that is not bytes, is a failure that la
   }
 });
 
-test("application: a member without its hash raises no alarm at the checks of one with it", () => {
+test("application: a member without hash() reports no divergence from a leader that has hash()", () => {
   const hashing = Object.assign(new Journal(), { hash: () => "same" });
   const stores = [hashing, new Journal()].map((one) => new StoreUnderTest(new KvStateMachine(one)));
   for (const store of stores) {

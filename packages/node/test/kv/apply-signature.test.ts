@@ -23,7 +23,7 @@ function countArguments(second: string): Set<number | undefined> {
   );
 }
 
-test("apply: a second parameter with a boolean, number or string default gets no context", () => {
+test("application: apply() is not passed the context if its second parameter defaults to a boolean, number or string", () => {
   for (const value of [
     "false",
     "!0",
@@ -40,7 +40,7 @@ test("apply: a second parameter with a boolean, number or string default gets no
   }
 });
 
-test("apply: every other second parameter gets the context", () => {
+test("application: apply() is passed the context if its second parameter has no boolean, number or string default", () => {
   const defaults = [
     "{}",
     "null",

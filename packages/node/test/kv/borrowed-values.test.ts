@@ -22,7 +22,7 @@ function lasting(entry: LogEntry): LogEntry {
   return entry;
 }
 
-test("KvStateMachine: values that it shares with the log make the same state as copies", () => {
+test("KvStateMachine: referencing values in log buffers gives the same hash and snapshot as copying them", () => {
   const [copying, borrowing] = [new KvStateMachine(), new KvStateMachine()];
   const entries = [put(1, "a"), put(2, "small", 10), put(3, "bb"), put(4, "a")];
   const records = encodeEntries(entries);
@@ -42,7 +42,7 @@ test("KvStateMachine: values that it shares with the log make the same state as 
   assert.deepEqual(readAll(borrowing.snapshot()), readAll(copying.snapshot()));
 });
 
-test("KvStateMachine: a value counts as shared until it is forgotten, or a snapshot begins", () => {
+test("KvStateMachine: a value in a log buffer counts in borrowedBytes until it is freed or a snapshot starts", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(lasting(put(2, "b")));
@@ -59,7 +59,7 @@ test("KvStateMachine: a value counts as shared until it is forgotten, or a snaps
   assert.ok(store.reservedBytes <= reservedBytes - LARGE);
 });
 
-test("KvStateMachine: long values count as growth while it holds them, and short ones never", () => {
+test("KvStateMachine: grownBytes counts only stored key-value pairs of 1 KiB or more", () => {
   const store = new KvStateMachine();
   store.apply(put(1, "a", 1023));
   store.apply(put(2, "b", 1022));
@@ -69,7 +69,7 @@ test("KvStateMachine: long values count as growth while it holds them, and short
   assert.equal(store.grownBytes, 1024);
 });
 
-test("KvStateMachine: growth counts from the last snapshot, whether it wrote it or took it in", () => {
+test("KvStateMachine: grownBytes resets when a snapshot is taken or restored", () => {
   const [writer, reader] = [new KvStateMachine(), new KvStateMachine()];
   writer.apply(put(1, "a", 4095));
   reader.apply(put(1, "other", 4095));
@@ -86,7 +86,7 @@ test("KvStateMachine: growth counts from the last snapshot, whether it wrote it 
   }
 });
 
-test("KvStateMachine: a packed range holds the values that it shares with the log", () => {
+test("KvStateMachine: a packed range reply includes values that are stored in log buffers", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(put(2, "b", 10));

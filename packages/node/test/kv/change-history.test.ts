@@ -72,7 +72,7 @@ function linesOf(store: StoreUnderTest, selection: Partial<ChangeSelection> = {}
   return partOf(store, { isOldestFirst: true, ...selection }).changes.map(lineOf);
 }
 
-test("history: every kind of change keeps its time and user, also in a snapshot and after a compaction", () => {
+test("history: every kind of change keeps its time and user, across snapshots and compaction", () => {
   const store = storeAt(7);
   store.put("old", "v");
   at(store, 0, { kind: "upgrade", level: 8 });
@@ -112,7 +112,7 @@ test("history: every kind of change keeps its time and user, also in a snapshot 
   }
 });
 
-test("history: the state hash covers the time and the user, but only from level 8 on", () => {
+test("history: the state hash covers each change's time and user only from store level 8 on", () => {
   const hashOf = (level: number, proposedAtMs: number, principal: Principal | null): string => {
     const { machine } = storeAt(level);
     const data = encodeCommand(put("a"), {
@@ -134,7 +134,7 @@ test("history: the state hash covers the time and the user, but only from level 
   assert.deepEqual([hashesAt(7).size, hashesAt(8).size], [1, 6]);
 });
 
-test("history: no clock makes a write invalid, and no time makes it too large", () => {
+test("history: an out-of-range timestamp is clamped, and a timestamp that would overflow the entry is omitted", () => {
   const timeOf = (proposedAtMs: number, command: KvCommand = put("a")): number | null => {
     const data = encodeCommand(command, { clusterTimeMs: 1, session: null, proposedAtMs });
     assert.ok(data.length <= ENTRY_DATA_MAX_BYTES);
@@ -149,7 +149,7 @@ test("history: no clock makes a write invalid, and no time makes it too large", 
   assert.equal(timeOf(NOON, { kind: "application", command }), null);
 });
 
-test("revisionAt: finds the revision, or says how far the history reaches", () => {
+test("revisionAt: returns the revision at a given time, or an error that says how far back history goes", () => {
   const store = storeAt(7);
   store.put("old", "v");
   const found = (second: number): number | string => {
@@ -174,7 +174,7 @@ test("revisionAt: finds the revision, or says how far the history reaches", () =
   assert.match(String(found(40)), /revision 6 has no time/u);
 });
 
-test("revisionAt: tells missing times from a missing history", () => {
+test("revisionAt: the error distinguishes revisions without timestamps from compacted revisions", () => {
   const store = storeAt(7);
   for (const value of ["1", "2", "3"]) store.put("old", value);
   at(store, 0, { kind: "upgrade", level: 8 });
@@ -185,7 +185,7 @@ test("revisionAt: tells missing times from a missing history", () => {
   assert.match(refusal(), /compacted/u);
 });
 
-test("history: a part is bounded in work, and one key costs only its own versions", () => {
+test("history: each page takes bounded work, and a single-key query scans only that key's versions", () => {
   const store = timedStore();
   at(store, 1, put("a"));
   for (let count = 0; count < 20_000; count++) store.put("hot", "v");
@@ -222,7 +222,7 @@ test("history: a part is bounded in work, and one key costs only its own version
   }
 });
 
-test("history: a compaction between parts shortens a list that runs backwards, and fails the other", () => {
+test("history: a compaction between pages shortens a newest-first listing and fails an oldest-first listing", () => {
   const store = timedStore();
   for (const [second, key] of ["c", "b", "b", "a", "d", "e"].entries()) at(store, second, put(key));
   const backwards = partOf(store, { limit: 3 });
@@ -237,7 +237,7 @@ test("history: a compaction between parts shortens a list that runs backwards, a
   assert.equal("code" in rest && rest.code, "compacted");
 });
 
-test("history: a cursor never leads out of the range", () => {
+test("history: an arbitrary cursor returns no keys outside the requested range", () => {
   const store = timedStore();
   for (const key of ["a", "m", "z", "zz"]) at(store, 1, put(key));
   at(store, 2, { kind: "compact", revision: 4 });
@@ -255,7 +255,7 @@ test("history: a cursor never leads out of the range", () => {
   }
 });
 
-test("authors: a full table forgets deleted users, and never gives their numbers to others", () => {
+test("history: a full author table evicts deleted users and never reuses their ids", () => {
   assert.ok(AUTHORS_MAX > LIMITS.users.value);
   const authors = new Authors();
   const numberOf = (name: string) =>

@@ -26,7 +26,7 @@ function order(changes: Changes, first: number, last: number): number[] | null {
   });
 }
 
-test("pushInOrder: by revision, then by the place in it", () => {
+test("pushInOrder: sorts changes by revision, then by sub-revision", () => {
   const changes = [
     [9, 1],
     [8, 0],
@@ -39,7 +39,7 @@ test("pushInOrder: by revision, then by the place in it", () => {
   assert.deepEqual(order([], 0, 0), []);
 });
 
-test("pushInOrder: none where a change is missing, comes twice or is of another time", () => {
+test("pushInOrder: pushes nothing if a change is missing, duplicated or outside the revision range", () => {
   const sound = [
     [5, 0],
     [6, 0],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ChunkJoiner } from "../../src/kv/snapshot/chunk-joiner.ts";
 
-test("ChunkJoiner: parts of any sizes become one buffer that holds nothing else", () => {
+test("ChunkJoiner: joins chunks of any size into one buffer of exactly the total size", () => {
   const joiner = new ChunkJoiner();
   for (const sizes of [[], [1], [3, 0, 4], [3e6], [3e6, 1, 3e6, 2e6, 5e6, 7], [2]]) {
     const parts = sizes.map((size, at) => Buffer.alloc(size, at + 1));

@@ -49,7 +49,7 @@ test("KvCommand: decodes what it encodes", () => {
   );
 });
 
-test("KvCommand: decodes several changes that it encodes as one command", () => {
+test("KvCommand: a batch of changes round-trips as one command", () => {
   const changes = fc.array(
     fc.tuple(change, fc.option(session), safe).map(([command, inSession, clusterTimeMs]) => ({
       ...command,
@@ -69,7 +69,7 @@ test("KvCommand: decodes several changes that it encodes as one command", () => 
   );
 });
 
-test("KvCommand: one of several changes that is cut short does not read on into the next", () => {
+test("KvCommand: decoding a truncated change in a batch does not read into the next change", () => {
   const inSession = { sessionId: 1, serial: 1, ackedBelow: 1 };
   const one = {
     kind: "put",
@@ -90,7 +90,7 @@ test("KvCommand: one of several changes that is cut short does not read on into 
 });
 
 // Rules: 25
-test("KvCommand: the largest put with all that can go with it fits an entry", () => {
+test("KvCommand: the largest put, with a condition and a session, fits in a log entry", () => {
   const command: KvCommand = {
     kind: "put",
     key: new Uint8Array(KEY_MAX_BYTES).fill(7),
@@ -106,7 +106,7 @@ test("KvCommand: the largest put with all that can go with it fits an entry", ()
   assert.deepEqual(decodeCommand(data), { ...command, ...envelope });
 });
 
-test("KvCommand: version 1, as it lies in old logs, keeps decoding", () => {
+test("KvCommand: version 1 commands from old logs still decode", () => {
   const old = { clusterTimeMs: 0, session: null, ifRevision: null };
   const decode = (text: string): unknown => decodeCommand(Buffer.from(text, "hex"));
   assert.deepEqual(decode("01010002616263"), {
@@ -122,7 +122,7 @@ test("KvCommand: version 1, as it lies in old logs, keeps decoding", () => {
   });
 });
 
-test("KvCommand: golden bytes of the mark for etcd's API", () => {
+test("KvCommand: markEtcdApi matches its golden bytes", () => {
   const head = "030b00" + "0000000000000000";
   assert.equal(hex(encodeCommand({ kind: "markEtcdApi", isServed: true })), `${head}01`);
   assert.equal(hex(encodeCommand({ kind: "markEtcdApi", isServed: false })), `${head}00`);
@@ -131,7 +131,7 @@ test("KvCommand: golden bytes of the mark for etcd's API", () => {
   }
 });
 
-test("KvCommand: golden bytes of version 2", () => {
+test("KvCommand: the version 2 encoding matches its golden bytes", () => {
   const operation = { sessionId: 258, serial: 3, ackedBelow: 2 };
   const put: KvCommand = { kind: "put", key: bytes("ab"), value: bytes("c") };
   const golden: readonly (readonly [Uint8Array, string])[] = [
@@ -165,7 +165,7 @@ test("KvCommand: golden bytes of version 2", () => {
   for (const [data, expected] of golden) assert.equal(hex(data), expected);
 });
 
-test("KvCommand: golden bytes of version 4", () => {
+test("KvCommand: the version 4 encoding matches its golden bytes", () => {
   const inSession = { sessionId: 7, serial: 3, ackedBelow: 2 };
   const put = { kind: "put", key: bytes("k"), value: bytes("v"), ifRevision: null } as const;
   const del = { kind: "delete", key: bytes("d"), ifRevision: 5 } as const;
@@ -190,7 +190,7 @@ test("KvCommand: golden bytes of version 4", () => {
   });
 });
 
-test("KvCommand: whatever the bytes are, decoding gives a command or a reason (§2)", () => {
+test("KvCommand: arbitrary bytes decode to a command or an error reason, without throwing (§2)", () => {
   const start = fc.constantFrom([2, 1, 3], [2, 1, 1], [2, 2, 0], [2, 3, 0], [2, 4, 0], [1, 1], [2]);
   fc.assert(
     fc.property(start, fc.uint8Array({ maxLength: 60 }), (head, rest) => {
@@ -214,7 +214,7 @@ test("KvCommand: whatever the bytes are, decoding gives a command or a reason (�
   }
 });
 
-test("a key or value that is no Uint8Array is refused, not stored as other bytes", () => {
+test("KvCommand: encoding throws if a key or value is not a Uint8Array", () => {
   const wide = new Uint16Array([258]) as unknown as Uint8Array;
   for (const [name, command] of [
     ["key", { kind: "put", key: wide, value: bytes("v") }],

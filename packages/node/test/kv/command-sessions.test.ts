@@ -50,7 +50,7 @@ function replyOf(result: KvResult): Uint8Array | string {
   return result.kind === "applicationAnswer" ? result.answer : result.kind;
 }
 
-test("commands: retries get the original reply, whenever a snapshot replaces the member", async () => {
+test("application commands: a retry gets the original reply, even after a restore from a snapshot", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const random = new SeededRandom(`seed ${seed}`);
     let member = new Member();
@@ -74,7 +74,7 @@ test("commands: retries get the original reply, whenever a snapshot replaces the
   }
 });
 
-test("commands: one whose reply is too large or too old to remember is still applied once", async () => {
+test("application commands: a retry is not applied again, even if the reply was too large or too old to cache", async () => {
   const member = new Member();
   assert.equal(replyOf(member.send(1, REPLY_MAX_BYTES + 1)).length, REPLY_MAX_BYTES + 1);
   assert.equal(replyOf(member.send(1)), "commandApplied");
@@ -90,7 +90,7 @@ test("commands: one whose reply is too large or too old to remember is still app
   }
 });
 
-test("commands: a reply is freed by its acknowledgement, and with its session", () => {
+test("application commands: a cached reply is freed when the client acknowledges it or the session ends", () => {
   const session = { sessionId: SESSION, serial: 9, ackedBelow: 9 };
   const ends: [string, (member: Member) => unknown][] = [
     ["serialDropped", (member) => member.apply({ kind: "delete", key: bytes("k") }, { session })],
@@ -108,14 +108,14 @@ test("commands: a reply is freed by its acknowledgement, and with its session", 
   }
 });
 
-test("commands: the state hash does not depend on the replies", () => {
+test("application commands: the state hash does not depend on cached replies", () => {
   const mute = Object.assign(new Tally(), { apply: () => null as never });
   const members = [new Member(), new Member(9, mute)];
   for (const member of members) member.send(1);
   assert.equal(members[0]?.machine.stateHash(), members[1]?.machine.stateHash());
 });
 
-test("commands: below level 9 a session is ignored, as 0.3.0 ignores it", () => {
+test("application commands: below store level 9 retries are not deduplicated, as in 0.3.0", () => {
   const member = new Member(8);
   const before = member.machine.stateHash();
   member.send(1);
@@ -126,7 +126,7 @@ test("commands: below level 9 a session is ignored, as 0.3.0 ignores it", () => 
   );
 });
 
-test("commands: the index and the time come from the entry, and a wrong clock leaves no trace", () => {
+test("application commands: the context has the entry's index and time, and a bad timestamp affects no later entry", () => {
   const seen: CommandContext[] = [];
   const machine = new KvStateMachine({
     apply: (command, { index, timeMs }) => {

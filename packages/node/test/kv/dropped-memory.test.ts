@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 const MODULE = new URL("../../src/kv/memory/dropped-memory.ts", import.meta.url).href;
 
-test("noteDropped: a process that allocates nothing still gives the memory back, each time", () => {
+test("noteDropped: dropped buffers are garbage-collected even in a process that allocates nothing", () => {
   const program = `
     import { setTimeout as pause } from "node:timers/promises";
     import { noteDropped, takeOverCollections } from ${JSON.stringify(MODULE)};
@@ -20,7 +20,7 @@ test("noteDropped: a process that allocates nothing still gives the memory back,
   assert.match(printed.toString(), /true.*\n.*true/u);
 });
 
-test("noteDropped: a collection that was under way, and has marked the memory, does not count", () => {
+test("noteDropped: a buffer dropped during incremental GC marking is freed by a further collection", () => {
   const program = `
     import { constants, PerformanceObserver } from "node:perf_hooks";
     import { setImmediate as turn, setTimeout as pause } from "node:timers/promises";

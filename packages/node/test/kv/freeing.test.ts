@@ -12,20 +12,20 @@ function compacted(): StoreUnderTest {
   return store;
 }
 
-test("KvStateMachine: is freeing until what was compacted is forgotten", () => {
+test("KvStateMachine: isFreeing is true until all compacted versions are swept", () => {
   const { machine } = compacted();
   assert.equal(machine.isFreeing, true);
   while (machine.sweep());
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: is not freeing what a watch holds, so no snapshot waits for a watch", () => {
+test("KvStateMachine: isFreeing is false while a watch pins the compacted versions, so snapshots do not wait", () => {
   const { machine } = compacted();
   machine.holdChanges(machine.changes.start);
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: forgets old changes three times as fast as entries make new ones", () => {
+test("KvStateMachine: each new change frees three compacted changes", () => {
   const store = compacted();
   const put = { kind: "put", value: bytes("v"), clusterTimeMs: 0, session: null } as const;
   const changes = Array.from({ length: 334 }, (_, at) => ({ ...put, key: bytes(`new/${at}`) }));
@@ -33,7 +33,7 @@ test("KvStateMachine: forgets old changes three times as fast as entries make ne
   assert.equal(store.machine.isFreeing, false);
 });
 
-test("KvStateMachine: superseded bytes stay counted when they are forgotten", () => {
+test("KvStateMachine: supersededBytes does not decrease when old versions are freed", () => {
   const { machine } = compacted();
   while (machine.sweep());
   assert.ok(machine.historyBytes <= 10);

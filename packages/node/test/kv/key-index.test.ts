@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { keyHash } from "../../src/kv/mvcc/key-hash.ts";
 import { KeyIndex } from "../../src/kv/mvcc/key-index.ts";
 
-test("KeyIndex: finds what is in it and nothing else, also where hashes collide", () => {
+test("KeyIndex: finds exactly the keys that are present, even when hashes collide", () => {
   // Few different hashes, all in one shard: long runs, wrapped around the end of the table.
   const hashes = fc.array(fc.constantFrom(0, 0x100, 0x3e00, 0x3f00, 0xffffff00), {
     minLength: 30,
@@ -34,7 +34,7 @@ test("KeyIndex: finds what is in it and nothing else, also where hashes collide"
   );
 });
 
-test("KeyIndex: grows", () => {
+test("KeyIndex: grows to 50,000 keys with bounded memory per key", () => {
   const index = new KeyIndex((slot, key) => slot === new DataView(key.buffer).getUint32(0));
   const keys = Array.from({ length: 50_000 }, (_, slot) => {
     const key = new Uint8Array(4);
@@ -48,7 +48,7 @@ test("KeyIndex: grows", () => {
   assert.ok(index.reservedBytes < 50_000 * 8 * 3);
 });
 
-test("KeyIndex: finds those that waited once they are settled", () => {
+test("KeyIndex: keys queued with addSoon() are found after settle()", () => {
   const index = new KeyIndex((slot, key) => slot === new DataView(key.buffer).getUint32(0));
   const keyOf = (slot: number): Uint8Array => {
     const key = new Uint8Array(4);

@@ -21,7 +21,7 @@ function keysFrom(store: StoreUnderTest, first: string): string[] {
 const ORDERS = { upwards: ALL, downwards: ALL.toReversed(), mixed: MIXED };
 
 for (const [name, keys] of Object.entries(ORDERS)) {
-  test(`KeyOrder: ranges have every key, however many came, ${name}`, () => {
+  test(`KeyOrder: ranges return all keys in sorted order (insertion order: ${name})`, () => {
     const store = storeAt(2);
     for (const key of keys) store.put(key, "");
     assert.deepEqual(keysFrom(store, "a"), ALL);

@@ -39,7 +39,7 @@ function checkRestored({ snapshot, contents, pieces }: OpenSnapshot): void {
   assert.deepEqual(contentsOf(restored), contents);
 }
 
-test("KvSnapshot: within a compaction too it has the index of its data, and no revision falls (etcd #13766, #14685, #17780)", () => {
+test("KvSnapshot: a snapshot taken mid-compaction keeps the applied index and revision (etcd #13766, #14685, #17780)", () => {
   const store = storeAt(2);
   for (let at = 1; at <= 300; at++) store.put(`${at % 7}`, `${at}`);
   for (const key of KEYS) store.delete(key);
@@ -61,7 +61,7 @@ test("KvSnapshot: within a compaction too it has the index of its data, and no r
   assert.ok(snapshots > 1);
 });
 
-test("KvSnapshot: has each session that one entry named, though some change when others are written", () => {
+test("KvSnapshot: keeps all sessions last used by the same entry, even if they change during the snapshot", () => {
   const store = new StoreUnderTest();
   const ids = [1, 2, 3, 4];
   for (const _ of ids) store.apply({ kind: "openSession", ttlMs: 5000 });
@@ -93,7 +93,7 @@ function smallStore(): StoreUnderTest {
 }
 
 // Rules: 40
-test("KvSnapshot: a restored store goes on exactly as the one it was taken of", () => {
+test("KvSnapshot: a restored store applies later commands exactly as the original does", () => {
   const store = smallStore();
   const restored = copyOf(store);
   assert.equal(restored.machine.stateHash(), store.machine.stateHash());
@@ -109,7 +109,7 @@ test("KvSnapshot: a restored store goes on exactly as the one it was taken of", 
   assert.equal(restored.machine.stateHash(), store.machine.stateHash());
 });
 
-test("KvSnapshot: a restored store tells the same changes, in the order in which they were made", () => {
+test("KvSnapshot: a restored store yields the same watch events in the same order", () => {
   const store = storeAt(2);
   for (let round = 0; round < 60; round++) {
     // The keys of a transaction are in another order than its changes.
@@ -130,7 +130,7 @@ test("KvSnapshot: a restored store tells the same changes, in the order in which
   assert.deepEqual(changesOf(restored), changesOf(store.machine));
 });
 
-test("KvSnapshot: a key may have had more values than a block takes", () => {
+test("KvSnapshot: the versions of a single key may span several blocks", () => {
   const store = storeAt(2);
   for (let round = 0; round < 7; round++) {
     store.put("key", new Uint8Array(1_000_000).fill(round));
@@ -166,7 +166,7 @@ function longStore(): StoreUnderTest {
 }
 
 for (const [level, storeOf] of [smallStore, longStore].entries()) {
-  test(`KvRestorer: a stream of format ${level + 2} that is changed at any byte is refused, and the state stays`, () => {
+  test(`KvRestorer: a format ${level + 2} snapshot with any byte corrupted is rejected, and the old state is kept`, () => {
     refusesEachDamage(readAll(storeOf().machine.snapshot()));
   });
 }
@@ -186,7 +186,7 @@ function refusesEachDamage(stream: Buffer): void {
   assert.equal(target.machine.get(bytes("old"))?.version, 1);
 }
 
-test("KvRestorer: versions that cannot be are refused, sound as their bytes are", () => {
+test("KvRestorer: inconsistent version records are rejected despite valid checksums", () => {
   const stream = readAll(longStore().machine.snapshot(), 10_000);
   // Behind the preamble and the header's block: the lease's record, then that of the versions.
   const blockAt = 8 + 8 + 41;
@@ -219,7 +219,7 @@ test("KvRestorer: versions that cannot be are refused, sound as their bytes are"
 });
 
 // Rules: 40
-test("KvRestorer: a state that is not the one that was written is refused, sound as its bytes are", () => {
+test("KvRestorer: a snapshot with the wrong state hash is rejected despite valid checksums", () => {
   const stream = Buffer.from(readAll(smallStore().machine.snapshot(), 1));
   const [head, hash] = [stream.subarray(-41, -33), stream.subarray(-16)];
   assert.equal(head.readUInt32BE(0), 33, "the trailer is a block of its own");
@@ -228,7 +228,7 @@ test("KvRestorer: a state that is not the one that was written is refused, sound
   assert.throws(() => restoreInto(new KvStateMachine(), stream), /state hash does not match/u);
 });
 
-test("KvRestorer: a session that was active after the state's last command is refused", () => {
+test("KvRestorer: a snapshot with session activity after its last applied index is rejected", () => {
   const stream = Buffer.from(readAll(smallStore().machine.snapshot()));
   const [head, header] = [stream.subarray(8, 16), stream.subarray(16, 41)];
   assert.equal(head.readUInt32BE(0), 25, "the header is a block of its own");
@@ -240,7 +240,7 @@ test("KvRestorer: a session that was active after the state's last command is re
   }, /a session was active after the last applied command/u);
 });
 
-test("KvRestorer: a store that was compacted at a later revision than its own is refused", () => {
+test("KvRestorer: a snapshot whose compaction revision exceeds its current revision is rejected", () => {
   const store = storeAt(2);
   store.put("a", "one");
   const stream = Buffer.from(readAll(store.machine.snapshot()));
@@ -255,7 +255,7 @@ test("KvRestorer: a store that was compacted at a later revision than its own is
   }
 });
 
-test("KvRestorer: a stream that ends early, or goes on after its end, is refused", () => {
+test("KvRestorer: a truncated snapshot, or a snapshot with trailing bytes, is rejected", () => {
   const stream = readAll(smallStore().machine.snapshot());
   const machine = new KvStateMachine();
   const refusedAs = (bad: Uint8Array): string => {
@@ -287,7 +287,7 @@ const GOLDEN: string =
   "00000002000000000000000102000100000001000000000000000100000000000000010000000000" +
   "0000016b76040000000000000001000000000000000166323832313732663337353331653135";
 
-test("KvSnapshot: golden bytes of format 2, as they lie in snapshot files", () => {
+test("KvSnapshot: format 2 matches its golden bytes", () => {
   const store = new StoreUnderTest();
   store.apply({ kind: "openSession", ttlMs: 1000 }, { atMs: 5 });
   const session = { sessionId: 1, serial: 1, ackedBelow: 0 };
@@ -308,7 +308,7 @@ const GOLDEN_3: string =
   "7600000000000100000001000000066b6c6f6e676572000400000000000000010000000000000000" +
   "64666336366266613938316463393834";
 
-test("KvSnapshot: golden bytes of format 3, as they lie in snapshot files", () => {
+test("KvSnapshot: format 3 matches its golden bytes", () => {
   const store = storeAt(2);
   store.apply({ kind: "leaseGrant", leaseId: "7", ttlMs: 1000 }, { atMs: 5 });
   const success = [{ ...PUT, key: bytes("k"), value: bytes("v"), lease: "7" }];
@@ -323,7 +323,7 @@ test("KvSnapshot: golden bytes of format 3, as they lie in snapshot files", () =
   assert.equal(restored.leaseKeys("7").length, 0);
 });
 
-test("KvSnapshot: a piece is about as large as asked for, and no more garbage than one", () => {
+test("KvSnapshot: read() returns chunks of about the requested size and reuses its buffer", () => {
   const store = new StoreUnderTest();
   for (let number = 0; number < 200; number++) store.put(`key ${number}`, "v".repeat(number));
   const snapshot = store.machine.snapshot();
@@ -339,7 +339,7 @@ test("KvSnapshot: a piece is about as large as asked for, and no more garbage th
   assert.ok(pieces > 20 && memories.size <= 3, `${memories.size} buffers for ${pieces} pieces`);
 });
 
-test("KvSnapshot: one at a time, and after its release the next", () => {
+test("KvSnapshot: a second snapshot can be opened only after the first is released", () => {
   const { machine } = smallStore();
   const first = machine.snapshot();
   assert.throws(() => machine.snapshot(), InvariantError);

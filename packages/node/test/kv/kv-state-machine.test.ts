@@ -77,7 +77,7 @@ test("KvStateMachine: behaves as a map with revisions", () => {
 });
 
 // Rules: 26
-test("KvStateMachine: several changes of one entry do what they do one by one", () => {
+test("KvStateMachine: changes batched in one entry have the same effect as separate entries", () => {
   const several = fc.array(fc.tuple(command, fc.option(fc.nat(4))), { maxLength: 30, size: "max" });
   fc.assert(
     fc.property(several, (drawn) => {
@@ -98,7 +98,7 @@ test("KvStateMachine: several changes of one entry do what they do one by one", 
   );
 });
 
-test("KvStateMachine: equal entries give equal states and hashes, and a lost one differs", () => {
+test("KvStateMachine: identical logs give identical state hashes, and a missing write changes the hash", () => {
   fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 40 }), fc.nat(), (commands, at) => {
       const [a, b, c] = [new KvStateMachine(), new KvStateMachine(), new KvStateMachine()];
@@ -113,7 +113,7 @@ test("KvStateMachine: equal entries give equal states and hashes, and a lost one
   );
 });
 
-test("KvStateMachine: the hash sees a changed value, key and revision", () => {
+test("KvStateMachine: the state hash depends on values, keys and revisions", () => {
   const hashOf = (...commands: KvCommand[]): string => {
     const machine = new KvStateMachine();
     applyAll(machine, commands);
@@ -138,7 +138,7 @@ test("KvStateMachine: the hash sees a changed value, key and revision", () => {
 });
 
 // Rules: 26
-test("KvStateMachine: bad commands are the same refusal everywhere and change nothing (§2)", () => {
+test("KvStateMachine: a malformed command is rejected identically on every replica and changes nothing (§2)", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (data) => {
       const [a, b] = [new KvStateMachine(), new KvStateMachine()];

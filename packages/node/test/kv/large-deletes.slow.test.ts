@@ -61,7 +61,7 @@ function outcomeOf(result: KvResult): unknown {
   );
 }
 
-test("large deletes: a compared range goes in one revision, in bounded parts that nobody sees", () => {
+test("large deletes: a conditional range delete runs in bounded steps, and appears atomically in one revision", () => {
   const store = new Store(7);
   const { machine } = store;
   const leases = times(6, (at) => String(at + 1));
@@ -112,7 +112,7 @@ test("large deletes: a compared range goes in one revision, in bounded parts tha
   assert.equal(restarted.changes.end - restarted.changes.placeOf(revision + 1), KEYS + 2);
 });
 
-test("large deletes: level 6 refuses them as before, and no level returns more records than fit", () => {
+test("large deletes: are accepted only from store level 7 on, and never with too many prev_kv records", () => {
   const store = new Store(6).load(times(20_001, (at) => put(keyAt("k", at))));
   assert.equal(outcomeOf(store.txn(doing(remove(ALL)))), "tooLarge");
   const compares = { ...doing(), compare: times(5, () => ALL_EXIST) };
@@ -126,7 +126,7 @@ test("large deletes: level 6 refuses them as before, and no level returns more r
   );
 });
 
-test("large deletes: conditions and deletes cannot scan the same keys over and over", () => {
+test("large deletes: a transaction that rescans the same keys many times is rejected at the scan limit", () => {
   const store = new Store(7);
   const puts = times(2000, (at) => put(keyAt("k", at)));
   const openDeletes = times(4000, () => remove({ key: ALL.key, rangeEnd: Uint8Array.of(0) }));
@@ -138,7 +138,7 @@ test("large deletes: conditions and deletes cannot scan the same keys over and o
   assert.ok(store.machine.work < 6_000_000, `both stop at the limit: ${store.machine.work}`);
 });
 
-test("large deletes: a retry may scan what the original did, although the keys are gone", () => {
+test("large deletes: a retry of a delete at the scan limit gets the original result, although the keys are gone", () => {
   const store = new Store(7).load(times(10_000, (at) => put(keyAt("k", at))));
   const session = { sessionId: 2 ** 52 + 1, serial: 1, ackedBelow: 1 };
   store.apply({ kind: "openSession", ttlMs: 60_000, sessionId: session.sessionId });

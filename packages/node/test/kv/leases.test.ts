@@ -24,7 +24,7 @@ function keepAlive(store: StoreUnderTest, atMs: number): KvResult {
 }
 
 // Rules: 51
-test("Leases: one ends where the log says so, whatever the time of other commands", () => {
+test("Leases: a lease expires only at a maintenance entry, not at other entries with a later timestamp", () => {
   const store = withLease();
   store.apply({ kind: "put", key: bytes("other"), value: bytes("v") }, { atMs: 2 * TTL_MS });
   assert.notEqual(store.machine.get(bytes("k")), null);
@@ -35,7 +35,7 @@ test("Leases: one ends where the log says so, whatever the time of other command
   assert.equal(store.machine.leaseCount, 0);
 });
 
-test("Leases: a keep-alive gives one its whole time again, but not once that is over", () => {
+test("Leases: a keep-alive resets the full TTL, unless the TTL has already elapsed", () => {
   const store = withLease();
   const kept = { kind: "leasesKept", revision: 1, ttls: new Map([["1", TTL_MS]]) };
   assert.deepEqual(keepAlive(store, TTL_MS - 1), kept);

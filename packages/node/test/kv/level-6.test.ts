@@ -11,7 +11,7 @@ function reloaded(store: StoreUnderTest): KvStateMachine {
   return copy;
 }
 
-test("level 6: an empty store moves to revision 1 once, and only for etcd's API", () => {
+test("store level 6: enabling the etcd API moves an empty store to revision 1, exactly once", () => {
   const store = storeAt(6);
   store.apply({ kind: "markEtcdApi", isServed: false });
   assert.equal(store.machine.revision, 0);
@@ -32,7 +32,7 @@ test("level 6: an empty store moves to revision 1 once, and only for etcd's API"
   assert.equal(reloaded(store).compactRevision, 1);
 });
 
-test("level 6: a store with a write keeps its numbering, and an earlier level ignores the mark", () => {
+test("store level 6: enabling the etcd API keeps a non-empty store's revision, and is invalid at level 5", () => {
   const written = storeAt(6);
   written.put("a", "1");
   const before = written.machine.stateHash();
@@ -45,7 +45,7 @@ test("level 6: a store with a write keeps its numbering, and an earlier level ig
   assert.equal(earlier.machine.revision, 0);
 });
 
-test("level 6: the largest values and their history pass through a snapshot", () => {
+test("store level 6: maximum-size values and their history survive a snapshot", () => {
   const store = storeAt(6);
   const key = filled(4096);
   const values = [1, 2, 3].map((fill) => new Uint8Array(VALUE_MAX_BYTES).fill(fill));

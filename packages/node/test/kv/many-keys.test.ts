@@ -82,7 +82,7 @@ function selectionOf(from: string, to: string, revision: number): RangeSelection
   return { ...rangeAt("", revision), ...range };
 }
 
-test("store: thousands of keys, changed and compacted, are in every range at every revision", () => {
+test("store: range reads at current and past revisions match a model, with thousands of keys and compactions", () => {
   const random = new SeededRandom("many keys");
   const keys = drawKeys(random);
   const plain = new PlainStore();

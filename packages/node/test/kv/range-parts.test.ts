@@ -35,7 +35,7 @@ function countOf(parts: readonly SelectedPart[]): number {
   return parts.reduce((sum, { count }) => sum + count, 0);
 }
 
-test("range parts: a count is right at every revision, while keys come and go", () => {
+test("paged ranges: countOnly matches a full scan at any revision, while keys are added and deleted", () => {
   const random = new SeededRandom("counts");
   let store = storeOf(1200);
   for (let step = 1; step <= 600; step++) {
@@ -66,7 +66,7 @@ test("range parts: a count is right at every revision, while keys come and go", 
   }
 });
 
-test("range parts: many keys are first counted in parts, and from then on at once", () => {
+test("paged ranges: the first count of many keys takes several pages, and later counts take one", () => {
   const store = storeOf(10_000);
   const counts = (): number[] =>
     partsOf(store.machine, { ...ALL, countOnly: true }).map(({ count }) => count);
@@ -84,7 +84,7 @@ test("range parts: many keys are first counted in parts, and from then on at onc
   }
 });
 
-test("range parts: packed records are the same records, and later writes leave them alone", () => {
+test("paged ranges: packed records equal the plain records, and later writes do not change them", () => {
   const store = storeOf(3);
   store.apply({ kind: "leaseGrant", leaseId: "a0", ttlMs: 60_000 });
   const leased = put(bytes(keyOf(1)), new Uint8Array(0), { lease: "a0" });

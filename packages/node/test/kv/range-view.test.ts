@@ -117,7 +117,7 @@ function randomSelection(random: SeededRandom, store: Store, keys: number): Rang
   });
 }
 
-test("range view: a reply in slices is the reply in one piece, while the store changes and compacts", () => {
+test("range view: a reply encoded in slices equals the whole reply, despite concurrent writes and compaction", () => {
   for (let seed = 0; seed < sampled(60); seed++) {
     const random = new SeededRandom(`slices ${seed}`);
     const store = new Store(random.pick([0, 2 ** 31 - 100, 1.9e15]));
@@ -216,7 +216,7 @@ test("range view: each slice of a stream is one message, and only the last has t
   );
 });
 
-test("range view: a compare takes steps, and sees the revision of the ranges that follow it", () => {
+test("range view: a compare runs in steps, and reads the same revision as the transaction's ranges", () => {
   const store = new Store();
   times(20_000, (at) => store.put(keyAt("k", at), filled(1)));
   const [{ view }, last] = [store.open(), keyAt("k", 19_999)];
@@ -241,7 +241,7 @@ test("range view: a compare takes steps, and sees the revision of the ranges tha
   assert.equal(view.records.fieldsOf(view.ranges[0]?.versions[0] ?? NONE).version, 1);
 });
 
-test("range view: compacted versions leave the quota, and are charged once, to the slowest reader", () => {
+test("range view: compacted versions that readers pin are charged to the slowest reader, not to the store quota", () => {
   const store = new Store();
   const overwrite = (prefix: string): void => {
     times(10, (at) => store.put(keyAt(prefix, at), filled(MIB)));
@@ -264,7 +264,7 @@ test("range view: compacted versions leave the quota, and are charged once, to t
   assert.deepEqual(state(), [0, 0, 10]);
 });
 
-test("range view: a scan delays the sweep only for 8 MiB of new history", () => {
+test("range view: a scan delays the freeing of compacted versions only until 8 MiB of new history accumulates", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const { view } = store.open(read(first("k", 1)));
@@ -277,7 +277,7 @@ test("range view: a scan delays the sweep only for 8 MiB of new history", () => 
   assert.ok(store.versions.oldVersionBytes < MIB);
 });
 
-test("range view: a scan may be allowed to delay the sweep while the quota has room for writes", () => {
+test("range view: holdWithin() lets a scan pin compacted versions while the quota has space for writes", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const selection = read(first("k", 1), { revision: store.revision });
@@ -296,7 +296,7 @@ test("range view: a scan may be allowed to delay the sweep while the quota has r
   assert.equal(store.open().view.add([selection], view)?.code, "compacted");
 });
 
-test("range view: the history that a scan holds back includes the overhead of small versions", () => {
+test("range view: the limit on history pinned by a scan includes the per-version overhead", () => {
   const store = new Store();
   const { view } = store.open();
   view.holdWithin(16 * MIB);
@@ -313,7 +313,7 @@ for (const [freeMib, loss, heldMib] of [
   [1, "compacted", [0, 7]],
   [20, null, [7, 0]],
 ] as const) {
-  test(`range view: the records of a slow delete leave room for writes, with ${freeMib} MiB free`, async () => {
+  test(`range view: a slowly read delete reply does not use up the quota for writes, with ${freeMib} MiB free`, async () => {
     const store = new Store();
     times(7, (at) => store.put(keyAt("k", at), filled(MIB)));
     const timers: (() => void)[] = [];
@@ -341,7 +341,7 @@ for (const [freeMib, loss, heldMib] of [
   });
 }
 
-test("range view: a read or a hash of the current revision outlasts compactions, or is unavailable", async () => {
+test("range view: a Range or HashKV at the current revision survives compactions, or fails with Unavailable", async () => {
   const store = new Store();
   times(10_000, (at) => store.put(keyAt("k", at), filled(1)));
   const openView = (listener: ViewListener): RangeView =>
@@ -378,7 +378,7 @@ test("range view: a read or a hash of the current revision outlasts compactions,
   assert.ok(store.versions.oldVersionBytes < 2 * MIB, "no view is left open");
 });
 
-test("range view: a sort takes steps, also if it compares few but large values", () => {
+test("range view: sorting a few large values is split into many steps", () => {
   const store = new Store();
   times(64, (at) => store.put(keyAt("k", at), filled(MIB)));
   const { view } = store.open(read(first("k", 64), { sortTarget: "value", keysOnly: true }));
@@ -386,7 +386,7 @@ test("range view: a sort takes steps, also if it compares few but large values",
   assert.ok([...view.select()].length >= 30);
 });
 
-test("range view: is lost when a snapshot replaces the store", () => {
+test("range view: an open view is invalidated when a snapshot replaces the store", () => {
   const store = storeAt(4);
   store.put("k/0", "v");
   let losses = 0;

@@ -62,7 +62,7 @@ test("a snapshot keeps every change of the revision at the compaction point", ()
   assert.equal(hasGaps(snapshot), false);
 });
 
-test("a snapshot from which 0.2.0 dropped such changes loads, and is saved without gaps", () => {
+test("a 0.2.0 snapshot that lacks changes at the compaction revision loads, and is saved again without gaps", () => {
   const snapshot = Buffer.from(WRITTEN_BY_0_2, "hex");
   assert.equal(hasGaps(snapshot), true);
   const rescued = loaded(snapshot);

@@ -51,7 +51,7 @@ test("restored state: a lease that was about to expire has its full TTL, and kee
   });
 });
 
-test("restored state: keys keep their times and users, and the new lineage has no times yet", () => {
+test("restored state: keys keep their change times and users, but the time index of revisions starts empty", () => {
   const firstTimed = { revision: 0, timeMs: 1000 };
   const state = Object.assign(new KvState(), { level: NEWEST_LEVEL, revision: 1, firstTimed });
   state.stampTime(2000);
@@ -68,7 +68,7 @@ test("restored state: keys keep their times and users, and the new lineage has n
   assert.equal(history.oldestTimeMs, null);
 });
 
-test("restored state: a store of level 1, as in 0.1, and an empty one can be restored", () => {
+test("restored state: a store from release 0.1 and an empty store can both be restored", () => {
   const state = Object.assign(new KvState(), { revision: 1 });
   state.put(KEY, KEY, { revision: 1, sub: 0, lease: null });
   assert.equal(restored(state).get(KEY)?.modRevision, 1);

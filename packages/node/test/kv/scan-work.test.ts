@@ -51,7 +51,7 @@ class Store extends StoreUnderTest {
   }
 }
 
-test("scan work: deleted keys are examined once, and a key that returns is found", () => {
+test("scan cost: repeated scans skip deleted keys, but still find a recreated key", () => {
   const store = new Store();
   const [count, all] = [20_000, first("k", 20_000)];
   store.load(times(count, (at) => put(keyAt("k", at))));
@@ -68,7 +68,7 @@ test("scan work: deleted keys are examined once, and a key that returns is found
   while (store.machine.sweep()) assert.equal(store.count(read(all)), 21);
 });
 
-test("scan work: old versions of a busy key are found without walking its whole history", () => {
+test("scan cost: an old version of a hot key is found without walking its whole history", () => {
   const store = new Store();
   const random = new SeededRandom("history");
   const versionAt = (revision: number): number => {
@@ -95,7 +95,7 @@ test("scan work: old versions of a busy key are found without walking its whole 
   }
 });
 
-test("scan work: a sort with a limit gives the start of a stable sort", () => {
+test("scan cost: a sort with a limit returns a prefix of the full stable sort", () => {
   const random = new SeededRandom("sort");
   for (let round = 0; round < 300; round++) {
     const ranks = times(random.below(200), () => random.below(20));
@@ -120,7 +120,7 @@ test("scan work: a sort with a limit gives the start of a stable sort", () => {
   }
 });
 
-test("duplicate keys: the check agrees with the model of etcd's", () => {
+test("duplicate keys: the transaction check agrees with the etcd model on random transactions", () => {
   const random = new SeededRandom("overlaps");
   const key = (): Uint8Array =>
     Uint8Array.from(times(random.between(1, 2), () => random.pick([0, 1, 2, 3, 200, 255])));
@@ -143,7 +143,7 @@ test("duplicate keys: the check agrees with the model of etcd's", () => {
   assert.ok(refused > 500 && refused < 4500, `${refused}`);
 });
 
-test("duplicate keys: the check reads each key a few times, however many others there are", () => {
+test("duplicate keys: the transaction check reads each key a constant number of times", () => {
   let reads = 0;
   const steps = times(4000, (at) => {
     const step = at % 2 === 0 ? put(keyAt("k", at)) : remove(only(keyAt("k", at)));
@@ -158,7 +158,7 @@ test("duplicate keys: the check reads each key a few times, however many others 
   assert.ok(reads < 5 * steps.length, `${reads}`);
 });
 
-test("scan work: a lease's keys are listed in order without sorting them, also while writes are staged", () => {
+test("scan cost: a lease's keys are listed in order without a sort, even during a partly applied write", () => {
   const store = new Store();
   const { machine } = store;
   store.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 60_000 });

@@ -17,7 +17,7 @@ function putIn(store: StoreUnderTest, session: SessionOperation, value: string):
 }
 
 // Rules: S10
-test("Sessions: each serial takes effect once under repeats and reordering (Diss. §6.3)", () => {
+test("Sessions: each serial number takes effect once despite retries and reordering (Diss. §6.3)", () => {
   const operation = fc.record({ serial: fc.integer({ min: 1, max: 12 }), acks: fc.nat(12) });
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 80, size: "max" }), (operations) => {
@@ -45,7 +45,7 @@ test("Sessions: each serial takes effect once under repeats and reordering (Diss
 });
 
 // Rules: 50
-test("Sessions: a repeat is answered with the first response, also when that was a refusal", () => {
+test("Sessions: a retry gets the original response, even if that response was a failure", () => {
   const store = new StoreUnderTest();
   const sessionId = open(store);
   const session = { sessionId, serial: 1, ackedBelow: 1 };
@@ -68,7 +68,7 @@ test("Sessions: a repeat is answered with the first response, also when that was
 });
 
 // Rules: 50
-test("Sessions: a repeat of a transaction does not read what is compacted since (etcd #18667)", () => {
+test("Sessions: a retried transaction does not read a revision that has since been compacted (etcd #18667)", () => {
   const store = storeAt(2);
   for (let at = 1; at <= 10; at++) store.put("k", `${at}`);
   const session = { sessionId: open(store), serial: 1, ackedBelow: 1 };
@@ -83,7 +83,7 @@ test("Sessions: a repeat of a transaction does not read what is compacted since 
   assert.equal(again.kind === "refusal" && again.refusal.outcome, "unknown");
 });
 
-test("KvStateMachine: all members refuse a read of what is compacted, forgotten or not (etcd #18667)", () => {
+test("KvStateMachine: all members reject a read of a compacted revision, even if it is still in memory (etcd #18667)", () => {
   const members = [new StoreUnderTest(), new StoreUnderTest()] as const;
   // The second has a watcher for whom it keeps what is compacted.
   members[1].machine.holdChanges(0);
@@ -104,7 +104,7 @@ test("KvStateMachine: all members refuse a read of what is compacted, forgotten 
 });
 
 // Rules: 49
-test("Sessions: an unknown or closed session does nothing and says so", () => {
+test("Sessions: a write in an unknown or closed session fails with sessionExpired and has no effect", () => {
   const store = new StoreUnderTest();
   const session = { sessionId: 1, serial: 1, ackedBelow: 1 };
   const expired = { kind: "sessionExpired", revision: 0, sessionId: 1 };
@@ -120,7 +120,7 @@ test("Sessions: an unknown or closed session does nothing and says so", () => {
 });
 
 // Rules: 49
-test("Sessions: expire by the log's clock once idle for longer than their time to live", () => {
+test("Sessions: a session expires once it is idle for longer than its TTL, measured by log timestamps", () => {
   const store = new StoreUnderTest();
   const short = open(store, 1000, 500);
   const long = open(store, 3000, 500);
@@ -144,7 +144,7 @@ test("Sessions: expire by the log's clock once idle for longer than their time t
 });
 
 // Rules: 50
-test("Sessions: keep 64 responses, refuse a further serial, and drop what is acknowledged", () => {
+test("Sessions: with 64 unacknowledged responses, a session rejects new writes until one is acknowledged", () => {
   const store = new StoreUnderTest();
   const sessionId = open(store);
   for (let serial = 1; serial <= 64; serial++) {
@@ -159,7 +159,7 @@ test("Sessions: keep 64 responses, refuse a further serial, and drop what is ack
   assert.equal(store.machine.revision, revision + 1);
 });
 
-test("Sessions: the 10,001st ends the one that was idle for longest, also after a restore", () => {
+test("Sessions: opening session 10,001 evicts the least recently used session, even after a snapshot restore", () => {
   const store = new StoreUnderTest();
   for (let count = 0; count < 10_000; count++) open(store);
   store.apply({ kind: "keepSession", sessionId: 1 });
@@ -174,7 +174,7 @@ test("Sessions: the 10,001st ends the one that was idle for longest, also after 
   assert.equal(restored.machine.stateHash(), store.machine.stateHash());
 });
 
-test("Sessions: of those that one entry named last, the same one ends on every node", () => {
+test("Sessions: eviction is deterministic among sessions that were last used by the same entry", () => {
   const store = new StoreUnderTest();
   for (let count = 0; count < 10_000; count++) open(store);
   const putOf = (sessionId: number) => ({
@@ -195,7 +195,7 @@ test("Sessions: of those that one entry named last, the same one ends on every n
   assert.equal(restored.machine.stateHash(), store.machine.stateHash());
 });
 
-test("Sessions: the hash sees a session, its clock and its responses", () => {
+test("Sessions: the state hash covers sessions, the cluster time and cached responses", () => {
   const hashOf = (...steps: readonly ((store: StoreUnderTest) => void)[]): string => {
     const store = new StoreUnderTest();
     for (const one of steps) one(store);
@@ -223,7 +223,7 @@ test("Sessions: the hash sees a session, its clock and its responses", () => {
   assert.equal(hashOf(opened, close), new KvStateMachine().stateHash());
 });
 
-test("Conditions: a change happens only at the revision that it names, 0 being none", () => {
+test("ifRevision: a write applies only if the key is at that revision, where 0 means absent", () => {
   const store = new StoreUnderTest();
   const put = (ifRevision: number): KvResult =>
     store.apply({ kind: "put", key: bytes("k"), value: bytes("v"), ifRevision });

@@ -50,7 +50,7 @@ function withChecksums(snapshot: Buffer, original: Buffer): Buffer {
 }
 
 for (const level of [1, 2, 6]) {
-  test(`the check accepts exactly the snapshots of level ${level} that load`, () => {
+  test(`snapshot verification accepts exactly the snapshots that load, at store level ${level}`, () => {
     const original = readAll(storeAt(level).machine.snapshot(), 150);
     const verdicts = new Set<string>();
     const change = fc.tuple(fc.nat(original.length - 1), fc.constantFrom(1, 2, 3, 4, 0x80));
@@ -69,7 +69,7 @@ for (const level of [1, 2, 6]) {
   });
 }
 
-test("the check keeps neither keys nor values, and leaves the store as it is", () => {
+test("snapshot verification keeps no keys or values in memory, and leaves the store unchanged", () => {
   const store = storeAt(6);
   for (let key = 0; key < 64; key++) store.put(`${key}`, new Uint8Array(1_000_000));
   const snapshot = store.machine.snapshot();

@@ -106,7 +106,7 @@ function upgraded(): Twins {
   return twins;
 }
 
-test("split transactions: generated logs give the same results and hashes with a pause at every step", () => {
+test("incremental apply: random logs give the same results and hashes with a pause at every step", () => {
   let pauses = 0;
   for (let seed = 1; seed <= (IS_LONG ? 300 : 10); seed++) {
     const random = new SeededRandom(`split ${seed}`);
@@ -127,7 +127,7 @@ test("split transactions: generated logs give the same results and hashes with a
   assert.ok(pauses > 1000, `${pauses} pauses`);
 });
 
-test("split transactions: reads of a past revision, and a retry that repeats them, pause within a range", () => {
+test("incremental apply: range reads at a past revision, and retried reads, are split into bounded steps", () => {
   const twins = upgraded();
   const range = first("k", 30_000);
   twins.load([put(keyAt("k", 7))]);
@@ -151,7 +151,7 @@ test("split transactions: reads of a past revision, and a retry that repeats the
   }
 });
 
-test("split transactions: a sort by value is stable, although the sweep moves its values meanwhile", () => {
+test("incremental apply: a sort by value stays stable while compaction moves the values in memory", () => {
   const twins = upgraded();
   const random = new SeededRandom("sort");
   const ranks = times(200, () => random.below(20));
@@ -191,7 +191,7 @@ test("split transactions: a sort by value is stable, although the sweep moves it
   assert.ok(!twins.parts.isSweepBehind);
 });
 
-test("split transactions: a snapshot between parts lacks the transaction, and installing one drops its run", () => {
+test("incremental apply: a snapshot omits a partly applied transaction, and a restore discards the partial work", () => {
   const twins = upgraded();
   const { parts } = twins;
   twins.load(times(100, (at) => put(keyAt("k", at))));
@@ -223,14 +223,14 @@ function leased(count: number, keyBytes?: number): Twins {
 }
 
 for (const [name, command] of Object.entries(REMOVALS)) {
-  test(`split writes: the ${name} of many long keys is done in bounded parts`, () => {
+  test(`incremental apply: the ${name} of many long leased keys runs in bounded steps`, () => {
     const twins = leased(6000, 1024);
     twins.apply(command);
     assert.ok(twins.parts.keyCount <= 1);
     assert.ok(Math.max(...twins.works) < TURN_WORK / 2, twins.works.join());
   });
 
-  test(`split writes: no reader sees a part of the ${name}, and a snapshot can replace it`, () => {
+  test(`incremental apply: a partly applied ${name} is invisible to readers, and a snapshot restore discards it`, () => {
     const twins = leased(600);
     const { parts, whole } = twins;
     const entry = twins.entryOf(command);
@@ -247,7 +247,7 @@ for (const [name, command] of Object.entries(REMOVALS)) {
   });
 }
 
-test("split writes: nothing is written for a change that its session refuses", () => {
+test("incremental apply: a change that fails its session check writes nothing", () => {
   const twins = leased(10);
   twins.partWork = 1;
   const sessionId = 2 ** 52 + 1;
@@ -267,7 +267,7 @@ test("split writes: nothing is written for a change that its session refuses", (
   assert.equal(kindOf(revocation, full + 2, full + 2), "sessionExpired");
 });
 
-test("split transactions: a simulated cluster is correct if each step takes an event loop iteration", async () => {
+test("incremental apply: a simulated cluster stays correct when every step yields to the event loop", async () => {
   let pauses = 0;
   class PausingMachine extends KvStateMachine {
     #parts = 0;

@@ -35,7 +35,7 @@ function snapshotOf(...lines: string[]): Promise<Buffer> {
   return drain(storeOf(new Lines(lines)).machine.view());
 }
 
-test("streaming: overlapping saves each keep their moment and their chunks, in blocks of any size", async () => {
+test("streaming snapshots: overlapping saves each capture their own point in time and keep chunk boundaries", async () => {
   for (let readBytes = 1; readBytes < 60; readBytes++) {
     const lines = Array.from({ length: readBytes % 6 }, (_, at) =>
       `${at}`.repeat(1 + ((at * 13) % 40)),
@@ -54,7 +54,7 @@ test("streaming: overlapping saves each keep their moment and their chunks, in b
   }
 });
 
-test("streaming: chunks of any size survive the reuse of a save's buffer", async () => {
+test("streaming snapshots: chunks of any size stay intact although the save buffer is reused", async () => {
   const lines = Array.from({ length: 40 }, (_, at) =>
     `${at % 10}`.repeat(at === 20 ? 1_200_000 : 1 + ((at * 79_193) % 250_000)),
   );
@@ -66,7 +66,7 @@ test("streaming: chunks of any size survive the reuse of a save's buffer", async
   assert.ok(copy.lines.join() === lines.join());
 });
 
-test("streaming: it exchanges snapshots with an application that uses one buffer", async () => {
+test("streaming snapshots: a streaming and a single-buffer application can load each other's snapshots", async () => {
   let kept = bytes("");
   const { machine } = storeOf({
     apply: () => kept,
@@ -79,7 +79,7 @@ test("streaming: it exchanges snapshots with an application that uses one buffer
   assert.deepEqual(copy.lines, [`${"a".repeat(50)}b`]);
 });
 
-test("streaming: a save is closed by its release, before a load, and by a stop", async () => {
+test("streaming snapshots: an open save() iterator is closed on release, before a load and on shutdown", async () => {
   const application = new Lines(["a", "b"]);
   const { machine } = storeOf(application);
   machine.view().release();
@@ -94,7 +94,7 @@ test("streaming: a save is closed by its release, before a load, and by a stop",
   assert.equal(application.openSaves, 0);
 });
 
-test("streaming: a save that fails halfway yields no snapshot", async () => {
+test("streaming snapshots: a save() that fails midway produces no snapshot", async () => {
   for (const last of [() => assert.fail(BUG), () => "text" as unknown as Uint8Array]) {
     const application = linesWith({
       *save() {
@@ -106,7 +106,7 @@ test("streaming: a save that fails halfway yields no snapshot", async () => {
   }
 });
 
-test("streaming: a damaged or truncated snapshot never reaches the application", async () => {
+test("streaming snapshots: a damaged or truncated snapshot never reaches the application", async () => {
   const stream = await snapshotOf("one", "two");
   const application = new Lines(["old"]);
   const { machine } = storeOf(application);
@@ -120,7 +120,7 @@ test("streaming: a damaged or truncated snapshot never reaches the application",
   }
 });
 
-test("streaming: a load fails if it throws, ends early, or swallows a read error", async () => {
+test("streaming snapshots: a load fails if loadChunks() throws, returns early or swallows a read error", async () => {
   const stream = await snapshotOf("one", "two");
   const load = (loadChunks: Lines["loadChunks"], again = stream): Promise<void> =>
     loadInto(new KvStateMachine(linesWith({ loadChunks })), stream, [again]);
@@ -138,7 +138,7 @@ test("streaming: a load fails if it throws, ends early, or swallows a read error
   );
 });
 
-test("streaming: costly chunks share the event loop, and a save runs only a little ahead", async () => {
+test("streaming snapshots: slow saves and loads yield to the event loop, and a save's read-ahead is bounded", async () => {
   let [nowMs, turns] = [0, 0];
   const soon = (fn: () => void): void => {
     turns += 1;
@@ -157,7 +157,7 @@ test("streaming: costly chunks share the event loop, and a save runs only a litt
   assert.equal(turns, 10 + 49);
 });
 
-test("streaming: borrowers take turns, and each finds the initial state", async () => {
+test("streaming snapshots: concurrent borrowApplication() calls run one at a time, each from the initial state", async () => {
   const application = new Lines(["initial"]);
   const work = async (): Promise<void> => {
     application.apply(bytes("own"));
@@ -171,7 +171,7 @@ test("streaming: borrowers take turns, and each finds the initial state", async 
   assert.deepEqual(application.lines, ["initial"]);
 });
 
-test("streaming: with both load methods, or behind a proxy, the one that matches save is called", async () => {
+test("streaming snapshots: if both load() and loadChunks() exist, the method that matches save() is called", async () => {
   const stream = await snapshotOf("one", "two");
   const subclass = Object.assign(new Lines(), { load: () => assert.fail("load") });
   await loadInto(new KvStateMachine(subclass), stream);

@@ -53,7 +53,7 @@ const UNDERESTIMATED: Readonly<Record<string, () => readonly [Operation[], Opera
     [...small(9), ...large(9, 9)],
     [read(first("k", 18), { limit: 9, sortOrder: "descend", sortTarget: "value" })],
   ],
-  "long keys without values": () => [
+  "a keys-only read of long keys": () => [
     times(2100, (at) => put(keyAt("k", at, 4096))),
     [read(first("k", 2100), { keysOnly: true })],
   ],
@@ -61,7 +61,7 @@ const UNDERESTIMATED: Readonly<Record<string, () => readonly [Operation[], Opera
     [],
     [...small(1000), ...times(1000, () => read(first("k", 1000), { keysOnly: true }))],
   ],
-  "previous records beside a read": () => [
+  "previous values plus a read": () => [
     small(8000),
     [
       read(first("k", 8000)),
@@ -71,7 +71,7 @@ const UNDERESTIMATED: Readonly<Record<string, () => readonly [Operation[], Opera
 };
 
 for (const [name, make] of Object.entries(UNDERESTIMATED)) {
-  test(`transaction limits: ${name} count, and the refusal comes before any effect`, () => {
+  test(`transaction limits: a reply made too large by ${name} is rejected before any write`, () => {
     const [stored, steps] = make();
     const store = new Store(3, stored);
     const hash = store.machine.stateHash();
@@ -79,7 +79,7 @@ for (const [name, make] of Object.entries(UNDERESTIMATED)) {
     assert.equal(store.machine.stateHash(), hash);
   });
 
-  test(`transaction limits: level 2 applies ${name} as its release does, and says so`, () => {
+  test(`transaction limits: store level 2 commits despite an oversized reply from ${name}`, () => {
     const [stored, steps] = make();
     const store = new Store(2, stored);
     const session = store.newSession();
@@ -92,7 +92,7 @@ for (const [name, make] of Object.entries(UNDERESTIMATED)) {
 
 /** Transactions within the limits that level 2 refuses. */
 const OVERESTIMATED: Readonly<Record<string, () => readonly [Operation[], Operation[]]>> = {
-  "small reads beside a large put": () => [
+  "small reads and a large put": () => [
     [],
     [...large(1), ...times(7, () => read(only(bytes("other"))))],
   ],
@@ -101,14 +101,14 @@ const OVERESTIMATED: Readonly<Record<string, () => readonly [Operation[], Operat
     [read(first("k", 8001), { maxModRevision: 1 })],
   ],
   "deletes that overlap": () => [small(10_001), times(2, () => remove(first("k", 10_001)))],
-  "a put over a key of a full lease": () => [
+  "an overwrite on a lease at its key limit": () => [
     times(20_000, (at) => put(keyAt("k", at), NO_BYTES, { lease: LEASE })),
     [put(keyAt("k", 0), bytes("new"), { lease: LEASE })],
   ],
 };
 
 for (const [name, make] of Object.entries(OVERESTIMATED)) {
-  test(`transaction limits: ${name} is accepted from level 3 on`, () => {
+  test(`transaction limits: a transaction with ${name} is accepted from store level 3 on`, () => {
     const [stored, steps] = make();
     const store = new Store(2, stored);
     assert.equal(verdictOf(store.txn(doing(...steps))), "tooLarge notApplied");
@@ -117,7 +117,7 @@ for (const [name, make] of Object.entries(OVERESTIMATED)) {
   });
 }
 
-test("transaction limits: the largest reply that is accepted has no more values than a body may", () => {
+test("transaction limits: the largest accepted reply still decodes within the wire format's limits", () => {
   const store = new Store(3, small(8000));
   const withReads = (count: number): KvResult =>
     store.txn(nested([read(first("k", 8000)), ...times(count, () => read(only(bytes("other"))))]));
@@ -131,7 +131,7 @@ test("transaction limits: the largest reply that is accepted has no more values 
   assert.equal(decodeBody(frame.subarray(4)).type, "TxnReply");
 });
 
-test("repeated transaction: never answered from a revision that was compacted", () => {
+test("a retried transaction is never answered from a compacted revision", () => {
   const store = new Store(3, [put(bytes("k"), bytes("old"))]);
   const session = store.newSession();
   const transaction = doing(

@@ -52,7 +52,7 @@ class SlabsUnderTest {
   }
 }
 
-test("ValueSlabs: every pair stays what it is while others come, go and move", () => {
+test("ValueSlabs: stored pairs stay intact while other pairs are added, freed and moved", () => {
   const size = fc.oneof(fc.nat(200), fc.integer({ min: 20_000, max: 100_000 }), fc.constant(0));
   const operation = fc.tuple(fc.nat(40), fc.option(size), fc.nat(255));
   fc.assert(
@@ -73,7 +73,7 @@ test("ValueSlabs: every pair stays what it is while others come, go and move", (
   );
 });
 
-test("ValueSlabs: what was read stays as it was, also where its memory has a shared slab's size", () => {
+test("ValueSlabs: a returned value is not overwritten when slabs are reused, even if it is exactly slab-sized", () => {
   const under = new SlabsUnderTest();
   const headerBytes = 12 + bytes("key 1").length;
   for (const valueBytes of [SLAB_BYTES - headerBytes, SLAB_BYTES, 64 * 1024, 10]) {
@@ -87,7 +87,7 @@ test("ValueSlabs: what was read stays as it was, also where its memory has a sha
   under.check();
 });
 
-test("ValueSlabs: mostly dead slabs are emptied in steps and their memory is used again", () => {
+test("ValueSlabs: mostly empty slabs are compacted in bounded steps, and their memory is reclaimed", () => {
   const under = new SlabsUnderTest();
   const value = new Uint8Array(1000).fill(7);
   for (let slot = 0; slot < 10_000; slot++) under.set(slot, value);
@@ -105,7 +105,7 @@ test("ValueSlabs: mostly dead slabs are emptied in steps and their memory is use
   under.check();
 });
 
-test("ValueSlabs: a large value has memory of its own, given back with it", () => {
+test("ValueSlabs: a large value gets its own allocation, which is freed with the value", () => {
   const under = new SlabsUnderTest();
   under.set(1, new Uint8Array(1024 * 1024).fill(1));
   under.set(2, new Uint8Array(100_000).fill(2));

@@ -40,7 +40,7 @@ function inLevels(depth: number): Transaction {
 
 for (const [place, server] of Object.entries({ leader, follower })) {
   for (const api of ["grpc", "json"] as const) {
-    test(`etcd writes through ${api} at a ${place}: every legal depth works`, async () => {
+    test(`etcd writes through ${api} at a ${place}: transactions may nest up to 128 levels deep`, async () => {
       using client = await ApiClient.connect(server, api);
       for (const depth of [1, 49, 50, 51, 100, 128]) {
         assert.equal(await send(client, txn(inLevels(depth))), ACCEPTED, `depth ${depth}`);
@@ -50,7 +50,7 @@ for (const [place, server] of Object.entries({ leader, follower })) {
       }
     });
 
-    test(`etcd writes through ${api} at a ${place}: too many nested steps are the client's mistake`, async () => {
+    test(`etcd writes through ${api} at a ${place}: too many nested operations fail with InvalidArgument`, async () => {
       using client = await ApiClient.connect(server, api);
       const mark = put(bytes("mark"), filled(20_000));
       const verdicts = [];
@@ -63,7 +63,7 @@ for (const [place, server] of Object.entries({ leader, follower })) {
       assert.deepEqual(verdicts, [ACCEPTED, "InvalidArgument"]);
     });
 
-    test(`etcd writes through ${api} at a ${place}: generated requests`, async () => {
+    test(`etcd writes through ${api} at a ${place}: random requests succeed, or fail with a client error and no effect`, async () => {
       using client = await ApiClient.connect(server, api);
       const store = {
         get revision(): number {

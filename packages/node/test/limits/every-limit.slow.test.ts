@@ -60,7 +60,7 @@ async function tryLimit(limit: Limit, trial: Trial, node: TrialNode, api: Api): 
   }
 }
 
-test("limits: every row of the table has a trial, and an API that enforces it", () => {
+test("limits: every entry of the LIMITS table has a boundary test and an API that enforces it", () => {
   const tried = Object.values(GROUPS).flatMap((trials) => Object.keys(trials));
   assert.deepEqual(tried.toSorted(), Object.keys(LIMITS).toSorted());
   for (const [name, limit] of Object.entries(LIMITS)) {
@@ -72,7 +72,7 @@ test("limits: every row of the table has a trial, and an API that enforces it", 
 });
 
 for (const [group, trials] of Object.entries(GROUPS)) {
-  test(`limits of ${group}: each API accepts up to a limit, and replies as stated beyond it`, async (t) => {
+  test(`limits on ${group}: each API accepts requests up to the limit, and gives the documented result above it`, async (t) => {
     await using cluster = await startEtcdCluster({
       size: 1,
       // A leader steps down if one write takes an election timeout, as it may on a busy machine.
@@ -99,7 +99,9 @@ for (const [group, trials] of Object.entries(GROUPS)) {
     for (const [name, trial] of Object.entries(trials) as [LimitName, Trial][]) {
       if (COSTLY.has(name) && !IS_LONG) continue;
       for (const api of APIS.filter((one) => outcomeOf(TABLE[name], one) !== undefined)) {
-        await t.test(`${name}, through ${api}`, () => tryLimit(TABLE[name], trial, node, api));
+        await t.test(`the limit ${name} is enforced on the ${api} API`, () =>
+          tryLimit(TABLE[name], trial, node, api),
+        );
       }
     }
     node.raw.close();

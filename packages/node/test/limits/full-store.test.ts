@@ -6,7 +6,7 @@ import { bytes, RawClient } from "../server/raw-client.ts";
 import { HOUR_MS, TIMEOUT_MS } from "./limits-node.ts";
 import { filled } from "./operations.ts";
 
-test("full store: refuses puts from its limit on, serves all that empties it, and recovers after a restart", async (t) => {
+test("full store: rejects puts at the quota, still accepts requests that free space, and recovers after a restart", async (t) => {
   const [plain] = await localConfigs(t, 1);
   assert.ok(plain?.storeLimits !== undefined);
   const config = { ...plain, storeLimits: { ...plain.storeLimits, maxBytes: 1_000_000 } };

@@ -32,7 +32,7 @@ async function withReleasedClient(
   await check(client);
 }
 
-test("large replies: the keys of a lease come in pages; a client that wants them at once is refused", async (t) => {
+test("large replies: a lease's keys are paginated, and an old client without pagination gets tooLarge", async (t) => {
   const node = await LimitsNode.start(t);
   const lease = await node.newLease();
   const keys = times(2100, (at) => keyAt("k", at, 4096));
@@ -51,7 +51,7 @@ test("large replies: the keys of a lease come in pages; a client that wants them
   });
 });
 
-test("large replies: a store has 100,000 leases, and lists all of them", async (t) => {
+test("large replies: a store holds at most 100,000 leases, and a client can list them all", async (t) => {
   const node = await LimitsNode.start(t);
   await node.addLeases(99_999);
   await node.client.grantLease(3_600_000, { keepAlive: false });
@@ -64,7 +64,7 @@ test("large replies: a store has 100,000 leases, and lists all of them", async (
   await withReleasedClient(t, node, (client) => assert.rejects(client.leases(), TOO_LARGE));
 });
 
-test("large replies: a watch gets all of a revision of 20,000 deletes with their values", async (t) => {
+test("large replies: a watch gets all 20,000 deletes of one revision, with their previous values", async (t) => {
   const node = await LimitsNode.start(t);
   const lease = await node.newLease();
   const deletions = [
@@ -86,7 +86,7 @@ test("large replies: a watch gets all of a revision of 20,000 deletes with their
   }
 });
 
-test("large replies: an application's result over a frame fails that request, which says that it was applied", async (t) => {
+test("large replies: an application result larger than a frame fails with an error that says the command was applied", async (t) => {
   const node = await LimitsNode.start(t);
   assert.equal((await node.client.apply(commandFor(8 * MIB - 64))).length, 8 * MIB - 64);
   const { requestsFailed } = node.server.status();
@@ -133,7 +133,7 @@ test("large replies: transactions whose replies together overflow a connection a
   }
 });
 
-test("large replies: the rest of a range does not echo an end of megabytes", async (t) => {
+test("large replies: a range's continuation truncates a multi-megabyte range end instead of echoing it", async (t) => {
   const node = await LimitsNode.start(t);
   await node.load(
     times(2, (at) => put(keyAt("b", at), filled(MIB))),

@@ -56,30 +56,41 @@ test("limits: a request is accepted up to each limit, and refused without effect
   for (const way of WAYS) {
     for (const limit of LIMITS) {
       const { name, value, direction = 1, refusal } = limit;
-      await t.test(`${name}, through ${way}`, async () => {
-        await assertRefused(node, way, await limit.request(value + direction, node, way), refusal);
-        for (const amount of [value, value - direction]) {
-          const verdict = await send(node, way, await limit.request(amount, node, way));
-          assert.equal(verdict, "accepted", `${amount}`);
-        }
-      });
+      await t.test(
+        `the limit on the ${name} is enforced for requests sent through ${way}`,
+        async () => {
+          await assertRefused(
+            node,
+            way,
+            await limit.request(value + direction, node, way),
+            refusal,
+          );
+          for (const amount of [value, value - direction]) {
+            const verdict = await send(node, way, await limit.request(amount, node, way));
+            assert.equal(verdict, "accepted", `${amount}`);
+          }
+        },
+      );
     }
-    await t.test(`all limits of a transaction at once, through ${way}`, async () => {
-      const names = Object.keys(TRANSACTION_MAX) as (keyof Amounts)[];
-      const beside = (name: keyof Amounts, by: number): Promise<Request> =>
-        transactionOf({ ...TRANSACTION_MAX, [name]: TRANSACTION_MAX[name] + by }, node, way);
-      for (const name of names) {
-        await assertRefused(node, way, await beside(name, 1), refusalOf(name));
-      }
-      assert.equal(await send(node, way, await beside("records", 0)), "accepted");
-      for (const name of IS_LONG ? names : []) {
-        assert.equal(await send(node, way, await beside(name, -1)), "accepted", name);
-      }
-    });
+    await t.test(
+      `a transaction at all of its limits at once is accepted, but not above any, through ${way}`,
+      async () => {
+        const names = Object.keys(TRANSACTION_MAX) as (keyof Amounts)[];
+        const beside = (name: keyof Amounts, by: number): Promise<Request> =>
+          transactionOf({ ...TRANSACTION_MAX, [name]: TRANSACTION_MAX[name] + by }, node, way);
+        for (const name of names) {
+          await assertRefused(node, way, await beside(name, 1), refusalOf(name));
+        }
+        assert.equal(await send(node, way, await beside("records", 0)), "accepted");
+        for (const name of IS_LONG ? names : []) {
+          assert.equal(await send(node, way, await beside(name, -1)), "accepted", name);
+        }
+      },
+    );
   }
 });
 
-test("limits: a lease that is asked for with less than 2 s lasts 2 s", async (t) => {
+test("limits: a lease TTL below 2 s is raised to 2 s", async (t) => {
   const node = await LimitsNode.start(t);
   for (const [askedMs, grantedMs] of [
     [1999, 2000],
@@ -94,7 +105,7 @@ test("limits: a lease that is asked for with less than 2 s lasts 2 s", async (t)
 
 const SUBSCRIBE = { type: "Subscribe", resume: null, stateRateMaxHz: 1 } as const;
 
-test("limits: a connection has 50,000 watches and 16 streams", async (t) => {
+test("limits: a connection may have at most 50,000 watches and 16 subscriptions", async (t) => {
   const node = await LimitsNode.start(t);
   await node.askAll(times(50_000, () => watchOf(bytes("k"))));
   assert.equal(verdictOf(await node.ask(watchOf(bytes("k")))), "overloaded notApplied");

@@ -32,7 +32,7 @@ async function putOnce(address: string): Promise<string> {
   return reply.type === "ErrorReply" ? `${reply.code}: ${reply.message}` : "accepted";
 }
 
-test("default quota: follows the memory limit, between 8 MiB and 2 GiB, unless it is set", () => {
+test("default quota: scales with the memory limit from 8 MiB to 2 GiB, unless store-max-bytes is set", () => {
   const quotaMib = (limitMib: number, more = {}): number =>
     (parseNodeConfig({ ...SETTINGS, ...more }, {}, limitMib * MIB).storeLimits?.maxBytes ?? 0) /
     MIB;
@@ -43,7 +43,7 @@ test("default quota: follows the memory limit, between 8 MiB and 2 GiB, unless i
   assert.equal(quotaMib(512, { "store-max-bytes": 300 * MIB }), 300);
 });
 
-test("default quota: the log explains a lowered quota, and warns of one that may not fit", () => {
+test("default quota: the node logs a lowered quota, and warns if the quota may not fit in memory", () => {
   const notice = (limitMib: number, more = {}): string => {
     const config = parseNodeConfig({ ...SETTINGS, ...more }, {}, limitMib * MIB);
     return Object.values(memoryNotice(config, limitMib * MIB) ?? {}).join(" ");
@@ -55,7 +55,7 @@ test("default quota: the log explains a lowered quota, and warns of one that may
   assert.match(notice(512, { "store-max-bytes": 300 * MIB }), /^warn .* lower --store-max-bytes/u);
 });
 
-test("default quota: quorated reads the limit of cgroup v1 and v2", (t) => {
+test("default quota: the daemon reads its memory limit from cgroup v1 and v2", (t) => {
   const unshare = ["--map-root-user", "--mount"];
   if (spawnSync("unshare", [...unshare, "true"]).status !== 0) {
     t.skip("unshare cannot create a mount namespace here");
@@ -80,7 +80,7 @@ test("default quota: quorated reads the limit of cgroup v1 and v2", (t) => {
   }
 });
 
-test("default quota: a store above it still opens, is read, and takes puts after deletes", async (t) => {
+test("default quota: a store that exceeds the quota still opens and serves reads, and accepts puts after deletes", async (t) => {
   const [config] = await localConfigs(t, 1);
   const before = await startOne(t, config);
   const endpoints = [before.listenAddress];
@@ -96,7 +96,7 @@ test("default quota: a store above it still opens, is read, and takes puts after
   assert.equal(server.status().keyCount, 6);
 });
 
-test("default quota: small keys count for their memory, and only the leader's limit applies", async (t) => {
+test("default quota: each key counts as a minimum size, and only the leader's quota applies", async (t) => {
   const configs = await localConfigs(t, 2);
   const small = { ...STORE_LIMITS, maxBytes: 100 * 256, keyMinBytes: 256 };
   const [tight, roomy] = await Promise.all(

@@ -98,7 +98,7 @@ function assertRefusal(
   );
 }
 
-test("malformed requests: each gets its reason before the connection closes", async (t) => {
+test("malformed requests: the node replies with the reason before it closes the connection", async (t) => {
   const node = await LimitsNode.start(t);
   for (const { frame, ...refusal } of MALFORMED) {
     assertRefusal(await replyTo(node, frame), { ...refusal, code: "invalid" });
@@ -162,7 +162,7 @@ async function assertReplies(node: LimitsNode, request: ClientRequest): Promise<
   assert.ok("type" in reply, `no reply that decodes to ${JSON.stringify(request)}`);
 }
 
-test("extreme numbers: in every field of every request, they get a reply that a client can decode", async (t) => {
+test("an extreme number in any field of any request gets a well-formed reply", async (t) => {
   const node = await LimitsNode.start(t);
   for (const [type, fields] of Object.entries(SAMPLES)) {
     const requests = withExtremes(numbered({ type, ...fields } as Request, 1)) as ClientRequest[];
@@ -171,7 +171,7 @@ test("extreme numbers: in every field of every request, they get a reply that a 
   await node.client.put("k", "v");
 });
 
-test("odd addresses: a change of members gets a reply that a client can decode", async (t) => {
+test("adding a member with a malformed address fails with `invalid`", async (t) => {
   const node = await LimitsNode.start(t);
   for (const address of [
     "",

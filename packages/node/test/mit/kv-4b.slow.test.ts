@@ -32,11 +32,11 @@ const GENERIC: GenericTests = {
 };
 genericTests(GENERIC);
 
-test("TestSpeed4B: a thousand puts one after the other, at most 33 ms each", async (seed) => {
+test("TestSpeed4B: 1,000 sequential puts take at most 33 ms each on average", async (seed) => {
   await checkSpeed(new KvGroup({ clients: 0, servers: 3, isReliable: true }, seed));
 });
 
-test("TestOnePartition4B: no progress in the minority, some in the majority, all after healing", async (seed) => {
+test("TestOnePartition4B: only the majority makes progress, and the minority's requests complete after healing", async (seed) => {
   const group = new KvGroup({ clients: 0, servers: 5, isReliable: false }, seed);
   const { raft } = group;
   const clerk = group.clerk();

@@ -30,7 +30,7 @@ const GENERIC: GenericTests = {
 };
 genericTests(GENERIC, { maxRaftState: MAX_RAFT_STATE });
 
-test("TestSnapshotRPC4C: a server that fell behind recovers by a snapshot; a majority trims its log without it", async (seed) => {
+test("TestSnapshotRPC4C: the majority compacts its log, and a lagging server catches up from a snapshot", async (seed) => {
   const group = new KvGroup(THREE, seed);
   const { raft } = group;
   const clerk = group.clerk();
@@ -85,6 +85,6 @@ test("TestSnapshotSize4C: after 400 puts of one key a snapshot has at most 500 b
   }
 });
 
-test("TestSpeed4C: a thousand puts one after the other with snapshots, at most 33 ms each", async (seed) => {
+test("TestSpeed4C: with snapshots on, 1,000 sequential puts take at most 33 ms each on average", async (seed) => {
   await checkSpeed(new KvGroup(THREE, seed));
 });

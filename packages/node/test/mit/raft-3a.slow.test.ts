@@ -15,7 +15,7 @@ test("TestInitialElection3A: one leader is elected, and its term lasts while not
   assert.equal(await group.checkOneLeader(), leader);
 });
 
-test("TestReElection3A: a new leader when the old one is cut off, none without a quorum, one again after", async (seed) => {
+test("TestReElection3A: a partitioned leader is replaced, and no leader is elected without a quorum", async (seed) => {
   const group = new RaftGroup(3, { seed });
   const first = await group.checkOneLeader();
   group.disconnect(first);
@@ -38,7 +38,7 @@ test("TestReElection3A: a new leader when the old one is cut off, none without a
   await group.checkOneLeader();
 });
 
-test("TestManyElections3A: seven servers, three of them cut off, ten times: always one leader", async (seed) => {
+test("TestManyElections3A: seven servers keep electing one leader while up to three are repeatedly disconnected", async (seed) => {
   const group = new RaftGroup(7, { seed });
   await group.checkOneLeader();
   for (let round = 1; round < 10; round += 1) {

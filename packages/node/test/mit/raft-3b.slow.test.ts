@@ -14,7 +14,7 @@ function start(group: RaftGroup, leader: number, command: string): { index: numb
   return placed;
 }
 
-test("TestBasicAgree3B: three commands are committed by all, each at the next index, none before it is given", async (seed) => {
+test("TestBasicAgree3B: all servers commit three commands at consecutive indexes", async (seed) => {
   const group = new RaftGroup(3, { seed });
   const base = await group.one("0", 3, false);
   for (let number = 1; number <= 3; number += 1) {
@@ -43,7 +43,7 @@ test("TestRPCBytes3B: each command is sent to each peer once", async (seed) => {
   assert.ok(got >= 2 * sent, `${got} bytes are less than the commands have`);
 });
 
-test("TestFollowerFailure3B: two servers of three go on, one alone commits nothing", async (seed) => {
+test("TestFollowerFailure3B: two of three servers can commit, but a leader alone cannot", async (seed) => {
   const group = new RaftGroup(3, { seed });
   await group.one("101", 3, false);
   const first = await group.checkOneLeader();
@@ -59,7 +59,7 @@ test("TestFollowerFailure3B: two servers of three go on, one alone commits nothi
   assert.equal(group.committed(index).count, 0);
 });
 
-test("TestLeaderFailure3B: a second leader goes on; when it is cut off, too, nothing is committed", async (seed) => {
+test("TestLeaderFailure3B: commits continue after one leader is disconnected, and stop after the second", async (seed) => {
   const group = new RaftGroup(3, { seed });
   await group.one("101", 3, false);
   group.disconnect(await group.checkOneLeader());
@@ -109,7 +109,7 @@ test("TestFailNoAgree3B: nothing is committed while three of five are cut off", 
   await group.one("1000", 5, true);
 });
 
-test("TestConcurrentStarts3B: five commands that are given at once are all committed", async (seed) => {
+test("TestConcurrentStarts3B: five concurrently submitted commands are all committed", async (seed) => {
   const group = new RaftGroup(3, { seed });
   const leader = await group.checkOneLeader();
   const { term } = start(group, leader, "1");
@@ -122,7 +122,7 @@ test("TestConcurrentStarts3B: five commands that are given at once are all commi
   assert.equal(group.checkTerms(), term);
 });
 
-test("TestRejoin3B: a deposed leader with three entries that nobody has comes back", async (seed) => {
+test("TestRejoin3B: a deposed leader with unreplicated entries rejoins, and the cluster still agrees", async (seed) => {
   const group = new RaftGroup(3, { seed });
   await group.one("101", 3, true);
   const first = await group.checkOneLeader();
@@ -175,7 +175,7 @@ test("TestBackup3B: logs that differ in fifty entries of several terms are repai
   assert.ok(usedInTheEnd <= 40, `${usedInTheEnd} requests to repair the others`);
 });
 
-test("TestCount3B: at most 30 requests elect a leader, 42 commit ten entries, 60 pass in an idle second", async (seed) => {
+test("TestCount3B: an election takes at most 30 RPCs, ten commits at most 42, and an idle second at most 60", async (seed) => {
   const group = new RaftGroup(3, { seed });
   const { meter } = group;
   const hasLeader = (): boolean => group.cluster.leader() !== null;

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "./mit-test.ts";
 import { ELECTION_TIMEOUT_MS, RaftGroup } from "./raft-group.ts";
 
-test("TestPersist13C: all servers restart, then leaders and followers one by one", async (seed) => {
+test("TestPersist13C: commits continue after restarts of all servers, of leaders and of a follower", async (seed) => {
   const group = new RaftGroup(3, { seed });
   await group.one("11", 3, true);
   group.shutdown(...group.servers);
@@ -31,7 +31,7 @@ test("TestPersist13C: all servers restart, then leaders and followers one by one
   await group.one("16", 3, true);
 });
 
-test("TestPersist23C: rolling restarts of five servers, so that majorities never know each other's latest", async (seed) => {
+test("TestPersist23C: five servers keep committing through rolling restarts that change the majority", async (seed) => {
   const group = new RaftGroup(5, { seed });
   for (let round = 0; round < 5; round += 1) {
     await group.one(`${round} all`, 5, true);
@@ -49,7 +49,7 @@ test("TestPersist23C: rolling restarts of five servers, so that majorities never
   await group.one("1000", 5, true);
 });
 
-test("TestPersist33C: leader and follower crash while the third is cut off; the leader's log carries over", async (seed) => {
+test("TestPersist33C: a committed entry survives the crash of both servers that stored it", async (seed) => {
   const group = new RaftGroup(3, { seed });
   await group.one("101", 3, true);
   const leader = await group.checkOneLeader();
@@ -71,7 +71,7 @@ async function waitALittle(group: RaftGroup): Promise<void> {
   await group.run(1 + group.random.below(isLong ? ELECTION_TIMEOUT_MS / 2 : 13));
 }
 
-test("TestFigure83C: a thousand times a leader takes a command and crashes, mostly before it commits", async (seed) => {
+test("TestFigure83C: servers agree after 1,000 rounds of leaders crashing, mostly before they commit", async (seed) => {
   // Slow enough that a crash comes between the places of a commit.
   const group = new RaftGroup(5, { seed, delayMeanUs: 30_000 });
   await group.one("0", 1, true);
@@ -91,7 +91,7 @@ test("TestFigure83C: a thousand times a leader takes a command and crashes, most
   assert.ok(coverage.count("truncations") > 0, "no entry was ever overwritten");
 });
 
-test("TestUnreliableAgree3C: 245 commands, five at a time, on a network that loses one message of ten", async (seed) => {
+test("TestUnreliableAgree3C: servers agree on concurrent commands over a network with 10% message loss", async (seed) => {
   const group = new RaftGroup(5, { seed, isReliable: false });
   const placed: number[] = [];
   for (let iteration = 1; iteration < 50; iteration += 1) {
@@ -108,7 +108,7 @@ test("TestUnreliableAgree3C: 245 commands, five at a time, on a network that los
   assert.ok(group.cluster.coverage.count("drops") >= 20, "the network lost next to nothing");
 });
 
-test("TestFigure8Unreliable3C: the same as Figure 8 with loss and long reordering; leaders are cut off, not crashed", async (seed) => {
+test("TestFigure8Unreliable3C: servers agree after repeated leader partitions with message loss and reordering", async (seed) => {
   const group = new RaftGroup(5, { seed, isReliable: false });
   await group.one("0", 1, true);
   for (let iteration = 0; iteration < 1000; iteration += 1) {
@@ -179,10 +179,10 @@ function submitForEver(
   submit();
 }
 
-test("TestReliableChurn3C: what was committed stays, while servers crash and are cut off", async (seed) => {
+test("TestReliableChurn3C: committed entries survive random crashes and partitions", async (seed) => {
   await churn(new RaftGroup(5, { seed }));
 });
 
-test("TestUnreliableChurn3C: what was committed stays, on a network that loses messages besides", async (seed) => {
+test("TestUnreliableChurn3C: committed entries survive random crashes, partitions and message loss", async (seed) => {
   await churn(new RaftGroup(5, { seed, isReliable: false }));
 });

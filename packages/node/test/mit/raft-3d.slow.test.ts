@@ -44,7 +44,7 @@ async function snapCommon(
   return group;
 }
 
-test("TestSnapshotBasic3D: logs stay short; nobody who keeps up needs a snapshot", async (seed) => {
+test("TestSnapshotBasic3D: snapshots keep logs short, and no up-to-date follower is sent a snapshot", async (seed) => {
   const group = await snapCommon(seed, { isReliable: true });
   assert.ok(group.cluster.coverage.count("snapshotsTaken") > 30);
   assert.equal(group.cluster.coverage.count("snapshotsInstalled"), 0);
@@ -54,29 +54,29 @@ const TROUBLES: Readonly<Record<string, Trouble & { claim: string }>> = {
   TestSnapshotInstall3D: {
     isReliable: true,
     disconnects: true,
-    claim: "a server that was cut off",
+    claim: "a partitioned server",
   },
   TestSnapshotInstallUnreliable3D: {
     isReliable: false,
     disconnects: true,
-    claim: "a server that was cut off, on a network that loses messages",
+    claim: "on a lossy network, a partitioned server",
   },
-  TestSnapshotInstallCrash3D: { isReliable: true, crashes: true, claim: "a server that was down" },
+  TestSnapshotInstallCrash3D: { isReliable: true, crashes: true, claim: "a crashed server" },
   TestSnapshotInstallUnCrash3D: {
     isReliable: false,
     crashes: true,
-    claim: "a server that was down, on a network that loses messages",
+    claim: "on a lossy network, a crashed server",
   },
 };
 
 for (const [name, { claim, ...trouble }] of Object.entries(TROUBLES)) {
-  test(`${name}: ${claim} catches up by snapshots`, async (seed) => {
+  test(`${name}: ${claim} catches up from a snapshot when it returns`, async (seed) => {
     const group = await snapCommon(seed, trouble);
     assert.ok(group.cluster.coverage.count("snapshotsInstalled") > 5, "none was installed");
   });
 }
 
-test("TestSnapshotAllCrash3D: all servers crash and go on from snapshot and log; no index is lost", async (seed) => {
+test("TestSnapshotAllCrash3D: after all servers crash, they recover from snapshot and log without losing an index", async (seed) => {
   const group = new RaftGroup(3, {
     seed,
     isReliable: false,
@@ -97,7 +97,7 @@ test("TestSnapshotAllCrash3D: all servers crash and go on from snapshot and log;
   assert.ok(group.cluster.coverage.count("snapshotsTaken") > 5);
 });
 
-test("TestSnapshotInit3D: the snapshot is not lost by the second restart", async (seed) => {
+test("TestSnapshotInit3D: a snapshot survives two restarts in a row", async (seed) => {
   const group = new RaftGroup(3, { seed, isReliable: false, snapshotLogBytes: SNAPSHOT_LOG_BYTES });
   for (let number = 0; number <= SNAPSHOT_INTERVAL + 1; number += 1) {
     await group.one(String(number), 3, true);

@@ -63,11 +63,11 @@ function submitMany(group: RaftGroup, server: number): (Submitted | null)[] {
   return all;
 }
 
-test("TestBasic4A: ten increments, each counted once by every server", async (seed) => {
+test("TestBasic4A: every server applies each of ten increments once", async (seed) => {
   await countTo(new RaftGroup(SERVERS, { seed }), 10);
 });
 
-test("TestConcurrent4A: fifty increments at once count to fifty", async (seed) => {
+test("TestConcurrent4A: 50 concurrent increments are each applied once", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed });
   const leader = await group.checkOneLeader();
   const counters = new Set<number>();
@@ -80,7 +80,7 @@ test("TestConcurrent4A: fifty increments at once count to fifty", async (seed) =
   await checkCounter(group, 50, SERVERS);
 });
 
-test("TestLeaderFailure4A: the others go on without the leader; it catches up", async (seed) => {
+test("TestLeaderFailure4A: the cluster continues without a disconnected leader, which catches up on return", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed });
   await checkCounter(group, await increment(group), SERVERS);
   const leader = await group.checkOneLeader();
@@ -92,7 +92,7 @@ test("TestLeaderFailure4A: the others go on without the leader; it catches up", 
   await checkCounter(group, counter, SERVERS);
 });
 
-test("TestLeaderPartition4A: a hundred submissions in a minority never return OK, and return after healing", async (seed) => {
+test("TestLeaderPartition4A: submissions to a minority leader never succeed, and all return after healing", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed });
   await checkCounter(group, await increment(group), SERVERS);
   const leader = await group.checkOneLeader();
@@ -124,7 +124,7 @@ test("TestRestartReplay4A: a hundred increments are counted once after all serve
   await checkCounter(group, 101, SERVERS);
 });
 
-test("TestShutdown4A: what a hundred submissions said before a shutdown holds after it", async (seed) => {
+test("TestShutdown4A: submissions acknowledged before a shutdown survive the restart", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed });
   const leader = await group.checkOneLeader();
   const submissions = submitMany(group, leader);
@@ -160,7 +160,7 @@ test("TestRestartSubmit4A: submissions after a restart are not confused with tho
   await checkCounter(group, counter, SERVERS);
 });
 
-test("TestSnapshot4C: a hundred increments, a trimmed log, and a restart from the snapshot", async (seed) => {
+test("TestSnapshot4C: the log is compacted during 100 increments, and the counter survives a restart", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed, snapshotLogBytes: MAX_RAFT_STATE });
   for (let number = 1; number <= 100; number += 1) assert.equal(await increment(group), number);
   await checkCounter(group, 100, SERVERS);

@@ -34,7 +34,7 @@ async function socketTo({ host, port }: HttpPort): Promise<Socket> {
   return socket;
 }
 
-test("HttpPort: idle connections neither keep a probe out nor stay open", async (t) => {
+test("HttpPort: idle connections do not block a health probe, and are closed at a deadline", async (t) => {
   const clock = new SimClock();
   const port = await openPort(t, clock);
   const idle: Socket[] = [];
@@ -88,7 +88,7 @@ test("HttpPort: bad requests and failed replies get an error, and the port carri
   }
 });
 
-test("http-listen: a taken port stops the start before it creates data, and a failed start frees it", async (t) => {
+test("http-listen: a port in use fails the start before data is created, and a failed start releases the port", async (t) => {
   const [config] = await localConfigs(t, 1);
   const taken = String((await openPort(t)).port);
   await assert.rejects(startServer({ ...config, httpListen: taken }), { name: "ListenError" });

@@ -7,7 +7,7 @@ import { leaderOf, localConfigs, startOne, untilFirstEpoch } from "../server/loc
 import { bytes, RawClient } from "../server/raw-client.ts";
 import { get, scrape, untilSamples } from "./scrape.ts";
 
-test("metrics: each request is counted once, by its type and how it ended", async (t) => {
+test("metrics: each request is counted once, labeled with its type and result code", async (t) => {
   const [config] = await localConfigs(t, 1);
   const server = await startOne(t, { ...config, httpListen: "0" });
   await untilFirstEpoch([server]);
@@ -46,7 +46,7 @@ test("metrics: each request is counted once, by its type and how it ended", asyn
   });
 });
 
-test("metrics: a new leader is counted, and it reports the stopped member's lag", async (t) => {
+test("metrics: a leader change is counted, and the new leader reports the stopped member's lag", async (t) => {
   const configs = await localConfigs(t, 3);
   const servers = await Promise.all(configs.map((one) => startOne(t, { ...one, httpListen: "0" })));
   await untilFirstEpoch(servers);
@@ -75,7 +75,7 @@ test("metrics: a new leader is counted, and it reports the stopped member's lag"
   assert.ok((after.get("raft_leader_changes_total") ?? 0) > changes);
 });
 
-test("metrics: refusals before the router are counted, and no key, value or user is named", async (t) => {
+test("metrics: authentication and permission failures are counted without exposing keys, values or user names", async (t) => {
   await using cluster = await startCluster({
     size: 1,
     secure: true,

@@ -48,7 +48,7 @@ test("probes: a node without a quorum is live but not ready, and says which chec
   await assert.rejects(get(others[0]?.httpAddress, "/livez"), "a stopped node has closed its port");
 });
 
-test("probes: one port serves a node while it waits for init, and afterwards", async (t) => {
+test("probes: the same HTTP port answers before and after the cluster is initialized", async (t) => {
   const [own = "", http = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const starting = startNode({
     id: "n1",
@@ -70,7 +70,7 @@ test("probes: one port serves a node while it waits for init, and afterwards", a
   assert.ok((samples.get('requests_total{type="Found",code="ok"}') ?? 0) > 0);
 });
 
-test("probes: a node that was not added yet or was removed is waiting, and a learner is not ready", async (t) => {
+test("probes: a non-member reports node_waiting, and a learner is not ready", async (t) => {
   await using cluster = await startCluster({ size: 1 });
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   await using node = await startNode({
@@ -89,7 +89,7 @@ test("probes: a node that was not added yet or was removed is waiting, and a lea
   await untilSamples(node.httpAddress, { node_waiting: 1, raft_has_leader: undefined });
 });
 
-test("probes: a full store stays ready", async () => {
+test("probes: a node with a full store stays ready", async () => {
   const settings = { "http-listen": 0, "store-max-bytes": 65_536 };
   await using cluster = await startCluster({ size: 1, settings });
   await cluster.client.put("a", new Uint8Array(70_000));
@@ -112,7 +112,7 @@ test("Probes: loading, diverged and stopping nodes are live but not ready", asyn
   }
 });
 
-test("Probes: a read that never ends fails each probe in time, and is started only once", async () => {
+test("Probes: concurrent readiness probes share one linearizable read, and time out if that read hangs", async () => {
   const clock = new SimClock();
   const reads: ((outcome: ReadOutcome) => void)[] = [];
   const probes = new Probes(clock, () => ({ kind: "serving", node: nodeWith(reads) }));

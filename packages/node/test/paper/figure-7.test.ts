@@ -18,7 +18,7 @@ const FOLLOWERS: Readonly<Record<string, readonly Term[]>> = {
 
 for (const [name, log] of Object.entries(FOLLOWERS)) {
   // Rules: S12
-  test(`Figure 7 (${name}): the leader brings this log to equal its own (§5.3)`, () => {
+  test(`Figure 7 (${name}): the leader makes the follower's log match its own (§5.3)`, () => {
     // c and d have more up-to-date logs and would not vote; the third server elects the leader.
     const logs = { leader: LEADER, other: LEADER, [name]: log };
     const cluster = new Cluster({ logs, currentTerms: { leader: 7, other: 7, [name]: 7 } });
@@ -33,7 +33,7 @@ for (const [name, log] of Object.entries(FOLLOWERS)) {
   });
 }
 
-test("Figure 7: the leader of all seven is elected by those that are not ahead of it (§5.4.1)", () => {
+test("Figure 7: with all seven servers, the leader wins the election and all logs converge (§5.4.1)", () => {
   const logs = { leader: LEADER, ...FOLLOWERS };
   const currentTerms = Object.fromEntries(Object.keys(logs).map((id) => [id, 7]));
   const cluster = new Cluster({ logs, currentTerms });

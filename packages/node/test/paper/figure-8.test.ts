@@ -37,7 +37,7 @@ function playToC(): Cluster {
 }
 
 // Rules: 15
-test("Figure 8 (c): an entry of an earlier term on a majority is not committed by that (§5.4.2)", () => {
+test("Figure 8 (c): an entry from an earlier term is not committed by counting replicas (§5.4.2)", () => {
   const cluster = playToC();
   const known = cluster.view("s1").peers.filter(({ matchIndex }) => matchIndex === 2);
   assert.deepEqual(
@@ -48,7 +48,7 @@ test("Figure 8 (c): an entry of an earlier term on a majority is not committed b
 });
 
 // Rules: S15
-test("Figure 8 (d): what was not committed may be overwritten by a later leader (§5.4.2)", () => {
+test("Figure 8 (d): a later leader may overwrite an uncommitted entry that is on a majority (§5.4.2)", () => {
   const cluster = playToC();
   crash(cluster, "s1");
   cluster.holds = () => false;
@@ -60,7 +60,7 @@ test("Figure 8 (d): what was not committed may be overwritten by a later leader 
 });
 
 // Rules: 15, S15
-test("Figure 8 (e): an entry of its own term on a majority commits those before it for ever (§5.4.2)", () => {
+test("Figure 8 (e): replicating a current-term entry to a majority commits all earlier entries (§5.4.2)", () => {
   const cluster = playToC();
   cluster.holds = ({ to }) => to === "s4";
   cluster.settle();

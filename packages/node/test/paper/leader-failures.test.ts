@@ -88,7 +88,7 @@ function assertOnceAfterRetry(written: Written, leader: NodeId): void {
 }
 
 // Rules: S8a
-test("Leader crash 1: before the write reached it: nothing happened (S8a)", () => {
+test("Leader crash 1: a write that never reached the leader has no effect, and its retry succeeds (S8a)", () => {
   const written = new Written(3);
   written.loseLeader();
   written.cluster.elect("n2");
@@ -100,7 +100,7 @@ test("Leader crash 1: before the write reached it: nothing happened (S8a)", () =
 });
 
 // Rules: S8b
-test("Leader crash 2: with the entry in its own log only: the retry succeeds, the entry goes (S8b)", () => {
+test("Leader crash 2: an entry stored only on the leader is overwritten, and the retry applies once (S8b)", () => {
   const written = new Written(3);
   const index = written.ask("n1");
   written.store();
@@ -117,7 +117,7 @@ test("Leader crash 2: with the entry in its own log only: the retry succeeds, th
 });
 
 // Rules: S8c
-test("Leader crash 3: with the entry on every follower, uncommitted: committed, the retry is one (S8c)", () => {
+test("Leader crash 3: an uncommitted entry on all followers gets committed, and the retry is deduplicated (S8c)", () => {
   const written = new Written(3);
   const index = written.ask("n1");
   written.store("n2", "n3");
@@ -130,7 +130,7 @@ test("Leader crash 3: with the entry on every follower, uncommitted: committed, 
 });
 
 // Rules: S8d
-test("Leader crash 4: with the entry on some followers: only one that has it can win (S8d)", () => {
+test("Leader crash 4: if an entry is on a majority, only a follower with that entry can win the election (S8d)", () => {
   const written = new Written(5);
   written.ask("n1");
   written.store("n2", "n3");
@@ -142,7 +142,7 @@ test("Leader crash 4: with the entry on some followers: only one that has it can
 });
 
 // Rules: S8e
-test("Leader crash 5: with the entry committed at itself, not at the followers: it is kept (S8e)", () => {
+test("Leader crash 5: an entry that only the leader knew to be committed survives (S8e)", () => {
   const written = new Written(3);
   const index = written.ask("n1");
   written.store("n2", "n3");
@@ -156,7 +156,7 @@ test("Leader crash 5: with the entry committed at itself, not at the followers: 
 });
 
 // Rules: S8f
-test("Leader crash 6: after commitment everywhere, before the answer: the retry is answered (S8f)", () => {
+test("Leader crash 6: if a committed write's reply is lost, the retry gets the original result (S8f)", () => {
   const written = new Written(3);
   const index = written.ask("n1");
   written.cluster.settle();
@@ -172,7 +172,7 @@ test("Leader crash 6: after commitment everywhere, before the answer: the retry 
 });
 
 // Rules: S9
-test("Split brain: the old leader commits nothing, and takes the new one's log on healing (S9)", () => {
+test("Split brain: the old leader commits nothing, and adopts the new leader's log after healing (S9)", () => {
   const { cluster } = new Written(5);
   cluster.isolate("n1", "n2");
   const index = cluster.propose("n1", "lost");
@@ -194,7 +194,7 @@ test("Split brain: the old leader commits nothing, and takes the new one's log o
 });
 
 // Rules: S14
-test("Outdated candidate: an old log loses, a majority's wins, a longer tail is overwritten (S14)", () => {
+test("Outdated candidate: a server with a stale log loses, and the winner overwrites uncommitted entries (S14)", () => {
   const written = new Written(6);
   const { cluster } = written;
   // n6 misses what a majority stores and n1 commits. Then n1 is cut off, and takes one more write.
@@ -224,7 +224,7 @@ test("Outdated candidate: an old log loses, a majority's wins, a longer tail is 
 });
 
 // Rules: S16
-test("Bad link: a follower campaigns in vain; if it leads later, nothing is lost (S16)", () => {
+test("Bad link: a follower that cannot hear the leader neither deposes the leader nor causes lost writes (S16)", () => {
   const written = new Written(3);
   const { cluster } = written;
   const before = cluster.view("n1");

@@ -53,7 +53,7 @@ test("Roles: a follower issues no requests on its own (§5.1)", () => {
   }
 });
 
-test("Roles: a follower that a client contacts names the leader (§5.1)", () => {
+test("Roles: a follower rejects a proposal and returns the leader's id (§5.1)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   assert.deepEqual(server.core.propose(command("x")), { kind: "notLeader", leaderId: null });
   server.receive("n3", appendEntries({ term: 1, leaderId: "n3" }));
@@ -81,7 +81,7 @@ function requestVoteRefusal(term: Term): RaftMessage {
 for (const [role, make] of Object.entries(ROLES)) {
   for (const message of messagesOf(9)) {
     // Rules: S1, S2
-    test(`Terms: a ${role} takes over the later term of a ${message.type} (§5.1)`, () => {
+    test(`Terms: a ${role} adopts the higher term of a ${message.type} (§5.1)`, () => {
       const server = make();
       assert.equal(server.core.view().role, role);
       server.receive("n2", message);
@@ -94,7 +94,7 @@ for (const [role, make] of Object.entries(ROLES)) {
   }
 
   for (const message of messagesOf(4)) {
-    test(`Terms: a ${role} is not moved by the earlier term of a ${message.type} (§5.1)`, () => {
+    test(`Terms: a ${message.type} with a stale term does not change the state of a ${role} (§5.1)`, () => {
       const server = make();
       const before = server.core.view();
       server.receive("n2", message);
@@ -103,7 +103,7 @@ for (const [role, make] of Object.entries(ROLES)) {
   }
 
   // Rules: 9, S2, S6
-  test(`Terms: a ${role} rejects requests of an earlier term with its own (§5.1)`, () => {
+  test(`Terms: a ${role} rejects requests with a stale term, and replies with its current term (§5.1)`, () => {
     const server = make();
     const vote = server.receive("n2", requestVote("n2", 4, [9, 4]));
     const voteReply = { type: "RequestVoteReply", term: 5, voteGranted: false } as const;
@@ -127,7 +127,7 @@ for (const [role, make] of Object.entries(ROLES)) {
 }
 
 // Rules: 4
-test("Terms: a later term clears the vote, and is durable before it is told (§5.1, Figure 2)", () => {
+test("Terms: a higher term clears votedFor, and is persisted before the reply is sent (§5.1, Figure 2)", () => {
   const start: Start = { currentTerm: 5, votedFor: "n3", log: [1, 5] };
   const server = new ServerUnderTest(start);
   // This log is more up to date, so the vote is refused: the term is taken over all the same.
@@ -142,7 +142,7 @@ test("Terms: a later term clears the vote, and is durable before it is told (§5
   );
 });
 
-test("RPCs: a candidate without answers asks all servers again, in a new election (§5.1)", () => {
+test("RPCs: a candidate that gets no replies retries all servers in a new election (§5.1)", () => {
   const server = new ServerUnderTest();
   server.startElection();
   server.persist();
@@ -159,7 +159,7 @@ test("RPCs: a candidate without answers asks all servers again, in a new electio
   );
 });
 
-test("RPCs: a leader without an answer asks again with the heartbeat, then sends the entries again (§5.1)", () => {
+test("RPCs: a leader probes a silent follower with heartbeats, and resends entries once the follower replies (§5.1)", () => {
   const server = new ServerUnderTest();
   const first = server.win();
   assert.ok(first.messages.length > 0);

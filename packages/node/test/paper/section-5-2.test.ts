@@ -26,7 +26,7 @@ const refused = (term: Term): RaftMessage => ({
 });
 
 // Rules: S1
-test("Start: a server begins as a follower of nobody, whatever it was before (§5.2)", () => {
+test("Start: a server always starts as a follower with no known leader (§5.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 4, votedFor: "n1", log: [1, 4] });
   const { role, leaderId, currentTerm, votedFor } = server.core.view();
   assert.deepEqual(
@@ -36,7 +36,7 @@ test("Start: a server begins as a follower of nobody, whatever it was before (§
 });
 
 // Rules: 6, S4
-test("Follower: stays one as long as it hears its leader (§5.2)", () => {
+test("Follower: remains a follower while it receives heartbeats (§5.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   for (let heartbeat = 0; heartbeat < 5; heartbeat += 1) {
     assert.deepEqual(server.tick(TICKS.electionTicks - 1), outputOf({}));
@@ -47,7 +47,7 @@ test("Follower: stays one as long as it hears its leader (§5.2)", () => {
 });
 
 // Rules: 6
-test("Follower: granting a vote restarts its wait, refusing one does not (§5.2)", () => {
+test("Follower: granting a vote resets the election timer, but denying a vote does not (§5.2)", () => {
   const grants = new ServerUnderTest();
   grants.tick(TICKS.electionTicks - 1);
   grants.receive("n2", requestVote("n2", 1));
@@ -60,7 +60,7 @@ test("Follower: granting a vote restarts its wait, refusing one does not (§5.2)
   assert.equal(refuses.core.view().role, "preCandidate");
 });
 
-test("Leader: sends heartbeats without entries to all, periodically (§5.2)", () => {
+test("Leader: periodically sends empty heartbeats to all followers (§5.2)", () => {
   const server = new ServerUnderTest().lead();
   const message = appendEntries({
     term: 1,
@@ -99,7 +99,7 @@ test("Election: begins when no leader is heard for the election timeout (§5.2)"
 });
 
 // Rules: 3
-test("Election: a new term, the own vote made durable, then requests to all at once (§5.2)", () => {
+test("Election: a candidate persists its new term and vote, then sends RequestVote to all servers (§5.2)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2], voters: ["n1", "n2", "n3", "n4", "n5"] });
   const output = server.startElection();
   const message = requestVote("n1", 3, [3, 2]);
@@ -128,7 +128,7 @@ const ELECTIONS: readonly { size: number; grants: number; refusals: number; role
 
 for (const { size, grants, refusals, role } of ELECTIONS) {
   // Rules: S1, S5
-  test(`Election: ${grants} votes beside its own and ${refusals} refusals of ${size} make it a ${role}: a majority of the full cluster decides (§5.2)`, () => {
+  test(`Election: in a cluster of ${size}, a candidate with ${grants} peer votes and ${refusals} denials ends as ${role} (§5.2)`, () => {
     const voters = Array.from({ length: size }, (_, offset) => `n${offset + 1}`);
     const server = new ServerUnderTest({ voters });
     server.startElection();
@@ -142,7 +142,7 @@ for (const { size, grants, refusals, role } of ELECTIONS) {
   });
 }
 
-test("Election: one voter's vote counts once, and only in its own term (§5.2)", () => {
+test("Election: duplicate votes, votes from an earlier term and votes from non-members are not counted (§5.2)", () => {
   const server = new ServerUnderTest({ voters: ["n1", "n2", "n3", "n4", "n5"], currentTerm: 3 });
   server.startElection();
   server.persist();
@@ -156,7 +156,7 @@ test("Election: one voter's vote counts once, and only in its own term (§5.2)",
 });
 
 // Rules: 4, S5
-test("Vote: one a term, first come first served, repeated to the same candidate (§5.2)", () => {
+test("Vote: a server votes only for the first candidate of a term, and repeats that vote if asked again (§5.2)", () => {
   const server = new ServerUnderTest();
   const ask = (from: NodeId): RaftMessage => requestVote(from, 1);
   assert.deepEqual(
@@ -197,7 +197,7 @@ test("Vote: is kept when a candidate steps down in its term (§5.2)", () => {
   assert.equal(server.core.view().votedFor, "n1");
 });
 
-test("Election won: it sends AppendEntries to all at once, its no-op in them (§5.2, Diss. §6.4)", () => {
+test("Election: the winner immediately sends its no-op entry to all followers (§5.2, Diss. §6.4)", () => {
   const server = new ServerUnderTest({ log: [1, 2] });
   const output = server.win();
   const message = appendAfter(3, [2, 2], [noop(3, 3)], { leaderId: "n1" });
@@ -215,7 +215,7 @@ test("Election won: it sends AppendEntries to all at once, its no-op in them (§
 
 for (const term of [1, 2]) {
   // Rules: S1, S4
-  test(`Candidate of term 1: follows a leader of term ${term} that it hears (§5.2)`, () => {
+  test(`Candidate: in term 1, becomes a follower on AppendEntries from a leader of term ${term} (§5.2)`, () => {
     const server = new ServerUnderTest();
     server.startElection();
     server.persist();
@@ -260,7 +260,7 @@ test("Split vote: the candidate times out and tries again with the next term (§
 });
 
 // Rules: 7, S3
-test("Election timeout: drawn from [electionTicks, 2 x electionTicks), anew each time (§5.2)", () => {
+test("Election timeout: is chosen at random from [electionTicks, 2 x electionTicks) for each election (§5.2)", () => {
   // The second roll names the first read.
   const dice = [9, 0, 3, 7, 0];
   const server = new ServerUnderTest({ dice });
@@ -272,7 +272,7 @@ test("Election timeout: drawn from [electionTicks, 2 x electionTicks), anew each
   assert.deepEqual(timeouts, [19, 13, 17, 10]);
 });
 
-test("Election timeout: starts over with the election, and the next waits for its end (§5.2)", () => {
+test("Election timeout: a candidate resets its timer, and campaigns again only when the timer expires (§5.2)", () => {
   const server = new ServerUnderTest({ dice: [0, 0, 0, 5] });
   server.startElection();
   server.persist();

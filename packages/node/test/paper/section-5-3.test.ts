@@ -16,7 +16,7 @@ import {
 
 const THREE = { n1: [], n2: [], n3: [] };
 
-test("Leader: appends a command as a new entry, and sends it to all at once (§5.3)", () => {
+test("Leader: appends a command as a new entry, and sends it to all followers in parallel (§5.3)", () => {
   const server = new ServerUnderTest().lead();
   const data = command("x");
   const output = server.step((core) => {
@@ -61,7 +61,7 @@ test("Leader: one round of messages to a majority replicates and commits an entr
 });
 
 // Rules: S11
-test("Leader: sends entries again until all followers store them, long after it answered (§5.3)", () => {
+test("Leader: keeps resending a committed entry until every follower stores it (§5.3)", () => {
   const cluster = new Cluster({ logs: THREE });
   cluster.elect("n1");
   cluster.crash("n3");
@@ -74,14 +74,14 @@ test("Leader: sends entries again until all followers store them, long after it 
   assert.deepEqual(cluster.applied("n3"), cluster.applied("n1"));
 });
 
-test("Entries: each carries the term in which its leader got it, and its index (§5.3)", () => {
+test("Entries: each entry has its index and the term in which the leader received it (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 4] }).lead();
   server.step((core) => core.propose(command("x")));
   assert.deepEqual(server.logTerms(), [1, 1, 4, 5, 5]);
   assert.deepEqual(server.core.entryAt(5)?.index, 5);
 });
 
-test("Commitment: an entry of this term commits all before it, those of other leaders too (§5.3)", () => {
+test("Commitment: committing a current-term entry also commits all entries of earlier leaders (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2] });
   server.win();
   server.persist();
@@ -92,7 +92,7 @@ test("Commitment: an entry of this term commits all before it, those of other le
 });
 
 // Rules: S11
-test("Commitment: the leader tells it in later AppendEntries, heartbeats included (§5.3)", () => {
+test("Commitment: the leader sends its commit index in later AppendEntries, including heartbeats (§5.3)", () => {
   const server = new ServerUnderTest().lead();
   // A heartbeat has just left: what tells the commit is not the next one.
   assert.equal(server.tick().messages.length, 2);
@@ -113,7 +113,7 @@ test("Commitment: the leader tells it in later AppendEntries, heartbeats include
   assert.deepEqual(server.tick(), outputOf({}), "told once");
 });
 
-test("Follower: applies what it learns to be committed, in log order (§5.3)", () => {
+test("Follower: applies entries in log order once it learns that they are committed (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2] });
   const heartbeat = { term: 2, prevLogIndex: 3, prevLogTerm: 2 };
   assert.deepEqual(server.receive("n2", appendEntries(heartbeat)).committedEntries, []);
@@ -125,7 +125,7 @@ test("Follower: applies what it learns to be committed, in log order (§5.3)", (
   assert.deepEqual(again.committedEntries, []);
 });
 
-test("Log Matching: a leader makes one entry an index, and never moves one (§5.3)", () => {
+test("Log Matching: a leader creates one entry per index, and entries never change position (§5.3)", () => {
   const server = new ServerUnderTest().lead();
   const indexes = ["a", "b", "c"].map((text) => {
     const result = server.core.propose(command(text));
@@ -140,7 +140,7 @@ test("Log Matching: a leader makes one entry an index, and never moves one (§5.
   );
 });
 
-test("AppendEntries: names the index and term just before the new entries (§5.3)", () => {
+test("AppendEntries: carries the index and term of the entry that precedes the new entries (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 3] });
   const { messages } = server.win();
   const [first] = messages;
@@ -149,7 +149,7 @@ test("AppendEntries: names the index and term just before the new entries (§5.3
   assert.deepEqual([prevLogIndex, prevLogTerm, entries], [3, 3, [noop(4, 4)]]);
 });
 
-test("AppendEntries: refuses entries where the log has none before them (§5.3)", () => {
+test("AppendEntries: is rejected if the log has no entry at prevLogIndex (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1], currentTerm: 2 });
   const request = { term: 2, prevLogIndex: 3, prevLogTerm: 2, entries: [entry(4, 2)], round: 6 };
   const message = appendReply({
@@ -165,7 +165,7 @@ test("AppendEntries: refuses entries where the log has none before them (§5.3)"
 });
 
 // Rules: 17, S6
-test("AppendEntries: refuses entries after one of another term, and cuts nothing yet (§5.3)", () => {
+test("AppendEntries: is rejected on a prevLogTerm mismatch, without truncating the log (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 2, 2, 2], currentTerm: 3 });
   const request = { term: 3, prevLogIndex: 3, prevLogTerm: 3, entries: [entry(4, 3)] };
   const message = appendReply({
@@ -196,7 +196,7 @@ test("AppendEntries: deletes a conflicting entry and all that follow it (§5.3, 
 });
 
 // Rules: S6
-test("AppendEntries: appends only what the log lacks (§5.3, Figure 2)", () => {
+test("AppendEntries: appends only the entries that are not already in the log (§5.3, Figure 2)", () => {
   const server = new ServerUnderTest({ log: [1, 2], currentTerm: 2 });
   const entries = [entry(1, 1), entry(2, 2), entry(3, 2)];
   const output = server.receive("n2", appendEntries({ term: 2, entries }));
@@ -228,7 +228,7 @@ test("AppendEntries: commits no further than the last entry of the message (Figu
 });
 
 // Rules: S7
-test("Leader: starts with nextIndex just after its own last entry, for all (§5.3)", () => {
+test("Leader: initializes every follower's nextIndex to its own last index + 1 (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2] });
   server.win();
   const known = server.core.view().peers.map(({ id, nextIndex, matchIndex }) => ({
@@ -254,7 +254,7 @@ test("Leader: lowers nextIndex on a rejection and tries again at once (§5.3)", 
   assert.deepEqual(messages, [{ to: "n2", message }]);
 });
 
-test("Leader: a rejection with the term of the conflict skips that term's entries (§5.3)", () => {
+test("Leader: uses a rejection's conflictTerm to move nextIndex back by a whole term (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 2, 2, 4, 4, 4] });
   server.win();
   // The follower has 3 3 3 where the leader has 2 4 4: none of term 3 can match.
@@ -268,7 +268,7 @@ test("Leader: a rejection with the term of the conflict skips that term's entrie
 });
 
 // Rules: 22
-test("Leader: one AppendEntries a conflicting term finds where the logs meet (§5.3)", () => {
+test("Leader: log repair takes at most one rejected AppendEntries per conflicting term (§5.3)", () => {
   const terms = Array.from({ length: 10 }, (_, offset) => offset + 2);
   const cluster = new Cluster({
     logs: {

@@ -18,12 +18,22 @@ interface Comparison {
 
 const COMPARISONS: readonly Comparison[] = [
   { voter: [], candidate: [0, 0], granted: true, because: "both logs are empty" },
-  { voter: [1], candidate: [0, 0], granted: false, because: "its log is empty" },
-  { voter: [1, 1], candidate: [1, 2], granted: true, because: "its last term is later" },
-  { voter: [1, 2], candidate: [9, 1], granted: false, because: "its last term is earlier" },
-  { voter: [1, 2], candidate: [3, 2], granted: true, because: "its log is longer" },
+  { voter: [1], candidate: [0, 0], granted: false, because: "the candidate's log is empty" },
+  {
+    voter: [1, 1],
+    candidate: [1, 2],
+    granted: true,
+    because: "the candidate's last term is later",
+  },
+  {
+    voter: [1, 2],
+    candidate: [9, 1],
+    granted: false,
+    because: "the candidate's last term is earlier",
+  },
+  { voter: [1, 2], candidate: [3, 2], granted: true, because: "the candidate's log is longer" },
   { voter: [1, 2], candidate: [2, 2], granted: true, because: "the logs are equal" },
-  { voter: [1, 2], candidate: [1, 2], granted: false, because: "its log is shorter" },
+  { voter: [1, 2], candidate: [1, 2], granted: false, because: "the candidate's log is shorter" },
 ];
 
 for (const { voter, candidate, granted, because } of COMPARISONS) {
@@ -31,7 +41,7 @@ for (const { voter, candidate, granted, because } of COMPARISONS) {
   const [index, term] = candidate;
 
   // Rules: 1, S6
-  test(`Vote: a log of terms [${voter.join(" ")}] ${verb} it to ${index}@${term}: ${because} (§5.4.1)`, () => {
+  test(`Vote: a voter ${verb} its vote if ${because} (terms [${voter.join(" ")}] vs. entry ${index}@${term}) (§5.4.1)`, () => {
     const server = new ServerUnderTest({ log: voter, currentTerm: 5 });
     const { persist } = server.receive("n2", requestVote("n2", 6, candidate));
     const votedFor = granted ? "n2" : null;
@@ -44,7 +54,7 @@ for (const { voter, candidate, granted, because } of COMPARISONS) {
     );
   });
 
-  test(`PreVote: a log of terms [${voter.join(" ")}] ${verb} it to ${index}@${term}: ${because} (§5.4.1, Diss. §9.6)`, () => {
+  test(`PreVote: a voter ${verb} a pre-vote if ${because} (terms [${voter.join(" ")}] vs. entry ${index}@${term}) (§5.4.1, Diss. §9.6)`, () => {
     const server = new ServerUnderTest({ log: voter, currentTerm: 5 });
     const message = {
       type: "PreVoteReply",
@@ -59,7 +69,7 @@ for (const { voter, candidate, granted, because } of COMPARISONS) {
   });
 }
 
-test("Candidate: tells its last index and term, for the voters to compare (§5.4.1)", () => {
+test("Candidate: includes its last log index and term in RequestVote (§5.4.1)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 4], currentTerm: 6 });
   const { messagesAfterPersist } = server.startElection();
   const message = requestVote("n1", 7, [3, 4]);
@@ -70,7 +80,7 @@ test("Candidate: tells its last index and term, for the voters to compare (§5.4
 });
 
 // Rules: 1
-test("Leader Completeness: a server that lacks a committed entry loses (§5.4.1, §5.4.3)", () => {
+test("Leader Completeness: a server that lacks a committed entry cannot win an election (§5.4.1, §5.4.3)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.isolate("n3");
@@ -87,7 +97,7 @@ test("Leader Completeness: a server that lacks a committed entry loses (§5.4.1,
   assert.equal(cluster.applied("n3").length, 3);
 });
 
-test("Entries keep the term of the leader that made them, whoever sends them on (§5.4.2)", () => {
+test("Entries keep their original term when a later leader replicates them (§5.4.2)", () => {
   const cluster = new Cluster({ logs: { n1: [1, 2, 2], n2: [1], n3: [1] } });
   cluster.elect("n1");
   cluster.settle();

@@ -13,7 +13,7 @@ import {
 } from "../harness/hand-driven/server-under-test.ts";
 
 // Rules: S18
-test("Crash: a follower that comes back completes the RPCs that failed meanwhile (§5.5)", () => {
+test("Crash: a restarted follower receives the entries that it missed (§5.5)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.crash("n2");
@@ -27,7 +27,7 @@ test("Crash: a follower that comes back completes the RPCs that failed meanwhile
 });
 
 // Rules: S18
-test("Crash: a candidate asks again, in a new election, those that did not answer (§5.5)", () => {
+test("Crash: a candidate keeps retrying crashed voters, and wins once a majority is up (§5.5)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.crash("n2");
   cluster.crash("n3");
@@ -39,7 +39,7 @@ test("Crash: a candidate asks again, in a new election, those that did not answe
 });
 
 // Rules: S18
-test("Idempotence: a vote asked for again after a crash gets the same answer (§5.5)", () => {
+test("Idempotence: a RequestVote that is repeated after the voter's crash gets the same reply (§5.5)", () => {
   const before = new ServerUnderTest();
   before.receive("n2", requestVote("n2", 1));
   const { freed } = before.persist();
@@ -70,7 +70,7 @@ test("Timing: an election timeout of less than three heartbeats is refused (§5.
   assert.doesNotThrow(() => new ServerUnderTest({ config: { ...config, electionTicks: 12 } }));
 });
 
-test("Timing: safety does not lean on it: a late message of an old leader changes nothing (§5.6)", () => {
+test("Timing: a delayed message from a deposed leader does not change a follower's log (§5.6)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.settle();

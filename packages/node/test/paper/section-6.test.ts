@@ -17,7 +17,7 @@ const OLD = ["n1", "n4", "n5"];
 const JOINT = { voters: ["n1", "n2", "n3"], votersOutgoing: OLD };
 
 // Rules: S22
-test("Two phases: first the transitional configuration, then, once it is committed, the new one (§6)", () => {
+test("Joint consensus: the leader switches to C_new only after C_old,new is committed (§6)", () => {
   const server = leadJoint();
   assert.deepEqual(server.core.view().configuration.votersOutgoing, OLD);
   server.persistAll();
@@ -29,7 +29,7 @@ test("Two phases: first the transitional configuration, then, once it is committ
   assert.deepEqual(server.core.view().configuration.voters, JOINT.voters);
 });
 
-test("Joint: log entries are replicated to all servers in both configurations (§6)", () => {
+test("Joint consensus: log entries are replicated to all servers in both configurations (§6)", () => {
   const server = leadJoint();
   const { messages } = server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -43,7 +43,7 @@ test("Joint: log entries are replicated to all servers in both configurations (�
   }
 });
 
-test("Joint: any server from either configuration may serve as leader (§6)", () => {
+test("Joint consensus: any server from either configuration may serve as leader (§6)", () => {
   for (const id of ["n2", "n4"]) {
     const server = new ServerUnderTest({ id, ...JOINT });
     server.win();
@@ -52,7 +52,7 @@ test("Joint: any server from either configuration may serve as leader (§6)", ()
 });
 
 // Rules: S22
-test("Joint: elections need separate majorities from the old and the new configuration (§6)", () => {
+test("Joint consensus: an election needs separate majorities of the old and the new configuration (§6)", () => {
   for (const [granting, isElected] of [
     [["n2", "n3"], false],
     [["n4", "n5"], false],
@@ -70,7 +70,7 @@ test("Joint: elections need separate majorities from the old and the new configu
   }
 });
 
-test("Joint: entry commitment needs separate majorities from the old and the new configuration (§6)", () => {
+test("Joint consensus: a commit needs separate majorities of the old and the new configuration (§6)", () => {
   for (const [storing, isCommitted] of [
     [["n2", "n3"], false],
     [["n4", "n5"], false],
@@ -83,7 +83,7 @@ test("Joint: entry commitment needs separate majorities from the old and the new
   }
 });
 
-test("Joint: the cluster serves client requests throughout the change (§6)", () => {
+test("Joint consensus: the cluster serves client requests throughout the change (§6)", () => {
   const cluster = new Cluster({
     logs: Object.fromEntries(["n1", "n2", "n3", "n4", "n5"].map((id) => [id, []])),
     voters: ["n1", "n2", "n3"],
@@ -107,7 +107,7 @@ test("Joint: the cluster serves client requests throughout the change (§6)", ()
 });
 
 // Rules: 28, S22
-test("In force: a server uses the latest configuration in its log, committed or not (§6)", () => {
+test("Configuration: a server uses the latest configuration in its log, committed or not (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1, entries: [configurationEntry(1, 1, JOINT)] }));
   assert.equal(server.core.view().commitIndex, 0);
@@ -120,7 +120,7 @@ test("In force: a server uses the latest configuration in its log, committed or 
   );
 });
 
-test("Leader crash: a new one is chosen under C_old or C_old,new, as its log has it; never C_new alone (§6)", () => {
+test("Leader crash: a candidate campaigns under C_old or C_old,new, whichever is latest in its log (§6)", () => {
   for (const [entries, others] of [
     [[entry(1, 1)], ["n2", "n3"]],
     [
@@ -143,7 +143,7 @@ test("Leader crash: a new one is chosen under C_old or C_old,new, as its log has
 });
 
 // Rules: S23c
-test("Committed C_old,new: only servers that have it can be elected (§6)", () => {
+test("Joint consensus: once C_old,new is committed, only servers with that entry can be elected (§6)", () => {
   // C_old,new is committed: n2 has it. n4, of C_old, lacks it, and asks with its shorter log.
   const server = new ServerUnderTest({ id: "n5", voters: OLD, currentTerm: 1 });
   server.receive(
@@ -159,7 +159,7 @@ test("Committed C_old,new: only servers that have it can be elected (§6)", () =
 });
 
 // Rules: S23e
-test("Crash with C_new committed: a server that knows only C_old cannot undo it (§6)", () => {
+test("Leader crash: once C_new is committed, a server that knows only C_old cannot be elected (§6)", () => {
   const voters = ["n1", "n2", "n3", "n4", "n5"];
   const cluster = new Cluster({
     logs: Object.fromEntries(voters.map((id) => [id, []])),
@@ -183,7 +183,7 @@ test("Crash with C_new committed: a server that knows only C_old cannot undo it 
 });
 
 // Rules: S23a, S23c, S23d, S23e
-test("Crash at each point of a change: it is finished or undone as a whole (§6)", () => {
+test("Leader crash: a membership change interrupted at any step ends in either C_old or C_new (§6)", () => {
   const ids = ["n1", "n2", "n3", "n4", "n5"];
   for (let crashAfter = 0; crashAfter < 40; crashAfter += 1) {
     let dice = crashAfter;
@@ -218,7 +218,7 @@ test("Crash at each point of a change: it is finished or undone as a whole (§6)
 });
 
 // Rules: S24
-test("New servers: join as non-voting members, which get the log and are no majority (§6)", () => {
+test("New servers: join as learners, which receive the log but do not count toward a majority (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n1", "n2", "n3"], learners: ["n4", "n5"] });
   server.persistAll();
@@ -229,7 +229,7 @@ test("New servers: join as non-voting members, which get the log and are no majo
   assert.equal(server.core.view().commitIndex, 2);
 });
 
-test("New servers: the change proceeds once they have caught up with the rest (§6)", () => {
+test("New servers: a learner is promoted to voter only after it has caught up (§6)", () => {
   const cluster = new Cluster({
     logs: { n1: [], n2: [], n3: [], n4: [] },
     voters: ["n1", "n2", "n3"],
@@ -274,7 +274,7 @@ test("Leader outside C_new: steps down once C_new is committed, not before (§6)
   assert.equal(server.core.view().role, "follower");
 });
 
-test("Removed servers: a RequestVote within the minimum election timeout of a leader moves no term (§6)", () => {
+test("Removed servers: a follower that recently heard from its leader ignores a higher-term RequestVote (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, dice: [0, 9] });
   server.receive("n2", appendEntries({ term: 1 }));
   server.tick(TICKS.electionTicks - 1);
@@ -286,7 +286,7 @@ test("Removed servers: a RequestVote within the minimum election timeout of a le
   assert.equal(server.core.view().leaderId, "n2");
 });
 
-test("Removed servers: normal elections wait at least that long, and are not affected (§6)", () => {
+test("Removed servers: a follower grants votes again after the minimum election timeout without a heartbeat (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, dice: [0, 9] });
   server.receive("n2", appendEntries({ term: 1 }));
   server.tick(TICKS.electionTicks);
@@ -294,7 +294,7 @@ test("Removed servers: normal elections wait at least that long, and are not aff
   assert.equal(server.core.view().votedFor, "n3");
 });
 
-test("Removed servers: a leader that gets heartbeats through is not deposed by larger terms (§6)", () => {
+test("Removed servers: a higher-term RequestVote does not depose a leader in contact with its followers (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.receive("n9", requestVote("n9", 42, [99, 9]));
   assert.equal(server.core.view().role, "leader");

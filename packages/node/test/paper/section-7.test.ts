@@ -34,7 +34,7 @@ function installed(server: ServerUnderTest, message: ReturnType<typeof installSn
 }
 
 // Rules: S19
-test("Snapshot: each server takes its own, of just the committed entries in its log (§7)", () => {
+test("Snapshot: each server takes snapshots independently, covering only committed entries (§7)", () => {
   const server = new ServerUnderTest({ log: TEN, commitIndex: 6 });
   server.step(() => undefined);
   assert.throws(() => server.core.snapshotTaken(7));
@@ -49,7 +49,7 @@ test("Snapshot: each server takes its own, of just the committed entries in its 
   );
 });
 
-test("Snapshot: has the last included index and term, for the consistency check of the first entry behind (§7)", () => {
+test("Snapshot: its last included index and term are used for the next entry's consistency check (§7)", () => {
   const behind = (prevLogTerm: number, term: number): RaftMessage | undefined => {
     const server = new ServerUnderTest({ snapshot: { index: 10, term: 3 } });
     server.receive("n2", appendAfter(term, [10, prevLogTerm], [entry(11, 4)]));
@@ -73,7 +73,7 @@ test("Snapshot: has the latest configuration as of its last included index (§7)
 });
 
 // Rules: S19
-test("Snapshot: all entries through the last included one may go, and the snapshot of before (§7)", () => {
+test("Snapshot: a new snapshot replaces the previous snapshot and compacts the entries that it covers (§7)", () => {
   const server = compacted(9);
   assert.equal(server.core.entryAt(8), null);
   assert.equal(server.core.view().firstLogIndex, 9);
@@ -99,14 +99,14 @@ test("Leader: sends a snapshot only when it has discarded the next entry that a 
 });
 
 // Rules: S20
-test("Follower: the snapshot has information that it lacks: it discards its entire log (§7)", () => {
+test("Follower: discards its entire log when a snapshot extends beyond the log (§7)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1], currentTerm: 2 });
   assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 9 })), true);
   assert.deepEqual(server.logTerms(), []);
   assert.equal(server.core.view().lastLogIndex, 9);
 });
 
-test("Follower: uncommitted entries that conflict with the snapshot go (§7)", () => {
+test("Follower: discards uncommitted entries that conflict with a snapshot (§7)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1, 1], currentTerm: 2 });
   assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 3 })), true);
   assert.deepEqual(server.logTerms(), []);
@@ -114,7 +114,7 @@ test("Follower: uncommitted entries that conflict with the snapshot go (§7)", (
 });
 
 // Rules: S20
-test("Follower: a snapshot of a prefix of its log: entries behind it are still valid and stay (§7)", () => {
+test("Follower: keeps its later entries when a snapshot covers only a prefix of its log (§7)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2, 2], currentTerm: 2 });
   const prefix = installSnapshot({ term: 2, lastIncludedIndex: 3, lastIncludedTerm: 2 });
   assert.equal(installed(server, prefix), false);
@@ -122,7 +122,7 @@ test("Follower: a snapshot of a prefix of its log: entries behind it are still v
   assert.equal(server.core.view().commitIndex, 3);
 });
 
-test("InstallSnapshot 1: replies at once if term < currentTerm (Figure 13)", () => {
+test("InstallSnapshot step 1: replies immediately if term < currentTerm (Figure 13)", () => {
   const server = new ServerUnderTest({ currentTerm: 5 });
   const { messages, snapshotChunks } = server.receive(
     "n2",
@@ -134,7 +134,7 @@ test("InstallSnapshot 1: replies at once if term < currentTerm (Figure 13)", () 
 });
 
 // Rules: S6
-test("InstallSnapshot 2-4: each piece is stored at its offset, and replied to; the state waits for done (Figure 13)", () => {
+test("InstallSnapshot steps 2-4: each chunk is stored and acknowledged before anything is installed (Figure 13)", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   for (const offset of [0, 8, 16]) {
     const message = installSnapshot({
@@ -156,7 +156,7 @@ test("InstallSnapshot 2-4: each piece is stored at its offset, and replied to; t
   }
 });
 
-test("InstallSnapshot 5: a newer one takes the place of one with a smaller index (Figure 13)", () => {
+test("InstallSnapshot step 5: a snapshot replaces only a snapshot with a smaller index (Figure 13)", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 5 })), true);
   assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 9 })), true);
@@ -166,7 +166,7 @@ test("InstallSnapshot 5: a newer one takes the place of one with a smaller index
   assert.equal(output.persist?.snapshot?.point.lastIncludedIndex, 9);
 });
 
-test("InstallSnapshot 6: retains what follows an entry of the last included index and term, and replies (Figure 13)", () => {
+test("InstallSnapshot step 6: the log is retained if it has the last included index and term (Figure 13)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2, 2], currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 3, lastIncludedTerm: 2 });
   const output = server.receive("n2", message);
@@ -176,14 +176,14 @@ test("InstallSnapshot 6: retains what follows an entry of the last included inde
 });
 
 // Rules: S6
-test("InstallSnapshot 7: an entry of the index, but of another term, goes with the whole log (Figure 13)", () => {
+test("InstallSnapshot step 7: the log is discarded if its term at the last included index differs (Figure 13)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1], currentTerm: 2 });
   assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 3 })), true);
   assert.deepEqual(server.logTerms(), []);
 });
 
 // Rules: 43
-test("InstallSnapshot 8: the state machine is reset by it, and its configuration is loaded (Figure 13)", () => {
+test("InstallSnapshot step 8: the state machine and the configuration are reset from the snapshot (Figure 13)", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const configuration = configurationOf({ voters: ["n2", "n5"], retired: ["n1"] });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5, configuration });
@@ -196,7 +196,7 @@ test("InstallSnapshot 8: the state machine is reset by it, and its configuration
 });
 
 // Rules: 42
-test("InstallSnapshot: a piece resets the election timer, as a heartbeat does (Figure 13, §5.2)", () => {
+test("InstallSnapshot: each chunk resets the election timer, as a heartbeat does (Figure 13, §5.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   for (let pieces = 0; pieces < 5; pieces += 1) {
     const message = installSnapshot({ term: 2, lastIncludedIndex: 9, offset: pieces, done: false });
@@ -207,7 +207,7 @@ test("InstallSnapshot: a piece resets the election timer, as a heartbeat does (F
 });
 
 // Rules: 44
-test("Taking a snapshot stops nothing: commands are taken and committed meanwhile (§7)", () => {
+test("Snapshot: commands are accepted and committed while a snapshot is being written (§7)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("before")));
   server.persistAll();

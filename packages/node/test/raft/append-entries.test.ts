@@ -12,7 +12,7 @@ import {
   ServerUnderTest,
 } from "../harness/hand-driven/server-under-test.ts";
 
-test("Reordering: a shorter request after a longer one cuts nothing (§5.3)", () => {
+test("Reordering: a delayed AppendEntries with fewer entries does not truncate the log (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const [second, third, fourth] = [entry(2, 1), entry(3, 1), entry(4, 1)];
   const at = { term: 1, prevLogIndex: 1, prevLogTerm: 1 };
@@ -24,7 +24,7 @@ test("Reordering: a shorter request after a longer one cuts nothing (§5.3)", ()
   assert.deepEqual(server.logTerms(), [1, 1, 1, 1]);
 });
 
-test("Reordering: of two pipelined requests the later one alone is refused, then fits (§5.3)", () => {
+test("Reordering: a pipelined AppendEntries that arrives early is rejected, and accepted when resent (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const first = { term: 1, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 1)] };
   const later = { term: 1, prevLogIndex: 2, prevLogTerm: 1, entries: [entry(3, 1)] };
@@ -38,14 +38,14 @@ test("Reordering: of two pipelined requests the later one alone is refused, then
 });
 
 // Rules: 17
-test("Truncation: at or below commitIndex it stops the server (§5.4)", () => {
+test("Truncation: a request to overwrite a committed entry stops the server (§5.4)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1], commitIndex: 2, currentTerm: 2 });
   const overwrite = { term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 2)] };
   assert.throws(() => server.core.receive("n2", appendEntries(overwrite)), ContradictionError);
 });
 
 // Rules: 17
-test("Contradiction: every message that shows it stops the server, with its log intact (§5.4)", () => {
+test("Safety: any message that contradicts a committed entry stops the server and leaves its log intact (§5.4)", () => {
   const shown = {
     "a shorter log": appendEntries({ term: 3, prevLogIndex: 4, prevLogTerm: 3 }),
     "another last entry": appendEntries({ term: 3, prevLogIndex: 5, prevLogTerm: 1 }),
@@ -73,7 +73,7 @@ test("Contradiction: every message that shows it stops the server, with its log 
   }
 });
 
-test("Truncation: what is cut and what replaces it are one write (§5.3)", () => {
+test("Truncation: conflicting entries are removed and replaced in a single disk write (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 2, 2, 2], currentTerm: 3 });
   const entries = [entry(3, 3), entry(4, 3)];
   const { persist } = server.receive("n2", appendAfter(3, [2, 2], entries));
@@ -81,7 +81,7 @@ test("Truncation: what is cut and what replaces it are one write (§5.3)", () =>
 });
 
 // Rules: 5
-test("A new term and its first entries are one write (Figure 2)", () => {
+test("A new term and its first entries are persisted in a single disk write (Figure 2)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const entries = [entry(2, 4)];
   const { persist, messages } = server.receive("n2", appendAfter(4, [1, 1], entries));
@@ -90,7 +90,7 @@ test("A new term and its first entries are one write (Figure 2)", () => {
 });
 
 // Rules: 59
-test("Acknowledgement: of entries leaves when they are durable (§5.3, Figure 2)", () => {
+test("Acknowledgement: a follower acknowledges entries only once they are durable (§5.3, Figure 2)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const request = { term: 1, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 1)], round: 3 };
   const output = server.receive("n2", appendEntries(request));
@@ -101,7 +101,7 @@ test("Acknowledgement: of entries leaves when they are durable (§5.3, Figure 2)
   assert.deepEqual(server.persist(), { freed: [held], output: outputOf({}) });
 });
 
-test("Acknowledgement: a duplicate of entries in flight waits for the same write (§5.3)", () => {
+test("Acknowledgement: the reply to a duplicate AppendEntries waits for the original's disk write (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const request = { term: 1, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 1)] };
   server.receive("n2", appendEntries(request));
@@ -114,7 +114,7 @@ test("Acknowledgement: a duplicate of entries in flight waits for the same write
 });
 
 // Rules: 20
-test("Acknowledgement: of a heartbeat leaves at once, for what is durable (Diss. §6.4)", () => {
+test("Acknowledgement: a heartbeat is answered immediately, with the durable index as matchIndex (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const request = { term: 1, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 1)] };
   server.receive("n2", appendEntries(request));
@@ -126,7 +126,7 @@ test("Acknowledgement: of a heartbeat leaves at once, for what is durable (Diss.
   );
 });
 
-test("Acknowledgement: of a new leader's heartbeat waits for the new term's write (§5.1)", () => {
+test("Acknowledgement: a new leader's heartbeat is answered only once the new term is durable (§5.1)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const output = server.receive(
     "n2",
@@ -136,7 +136,7 @@ test("Acknowledgement: of a new leader's heartbeat waits for the new term's writ
   assert.equal(output.messagesAfterPersist.length, 1);
 });
 
-test("Rejection: in a new term it waits for the term's write, as every promise does (§5.1)", () => {
+test("Rejection: an AppendEntries from a new term is rejected only once that term is durable (§5.1)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const output = server.receive(
     "n2",
@@ -149,7 +149,7 @@ test("Rejection: in a new term it waits for the term's write, as every promise d
   );
 });
 
-test("Malformed: gaps, falling terms, terms to come and a wrong leader change nothing (§5.3)", () => {
+test("AppendEntries: a request with index gaps, decreasing or future terms, or a wrong leaderId is ignored (§5.3)", () => {
   const requests = [
     { prevLogIndex: 1, prevLogTerm: 1, entries: [entry(3, 2)] },
     { prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 2), entry(4, 2)] },
@@ -169,7 +169,7 @@ test("Malformed: gaps, falling terms, terms to come and a wrong leader change no
   }
 });
 
-test("AppendEntries and InstallSnapshot: of a second leader of the term are forgeries (§5.2)", () => {
+test("AppendEntries and InstallSnapshot from a second leader in the same term are ignored (§5.2)", () => {
   const server = new ServerUnderTest({ log: [1], currentTerm: 2 });
   server.receive("n2", appendEntries({ term: 2, prevLogIndex: 1, prevLogTerm: 1 }));
   assert.equal(server.core.view().leaderId, "n2");

@@ -29,7 +29,7 @@ function take(server: ServerUnderTest, index: number): SnapshotPoint | null {
 }
 
 // Rules: 41
-test("Compaction: the log starts a window before the snapshot, in the batch that names it (§7)", () => {
+test("Compaction: one disk batch records the snapshot and trims the log, keeping trailingEntries (§7)", () => {
   const server = applied();
   const output = server.step((core) => core.snapshotTaken(9));
   const { snapshot } = output.persist ?? {};
@@ -41,13 +41,13 @@ test("Compaction: the log starts a window before the snapshot, in the batch that
   assert.deepEqual([firstLogIndex, lastLogIndex, snapshotIndex], [6, 10, 9]);
 });
 
-test("Compaction: a window longer than the log keeps all of it", () => {
+test("Compaction: a log shorter than trailingEntries is kept whole", () => {
   const server = applied(100);
   assert.equal(take(server, 9)?.lastIncludedIndex, 9);
   assert.equal(server.core.view().firstLogIndex, 1);
 });
 
-test("Compaction: of large entries fewer stay, as they take memory", () => {
+test("Compaction: fewer trailing entries are kept if the entries are large", () => {
   const data = new Uint8Array(4 * 1024 * 1024);
   const log = [1, 2, 3, 4, 5, 6, 7, 8].map((index) => ({ ...entry(index, 1), data }));
   const server = new ServerUnderTest({ config: { trailingEntries: 100 } });
@@ -60,7 +60,7 @@ test("Compaction: of large entries fewer stay, as they take memory", () => {
   assert.equal(server.core.view().firstLogIndex, 6);
 });
 
-test("Compaction: an older snapshot than the newest, or the same, is of no use", () => {
+test("Compaction: a snapshot that is not newer than the current snapshot is ignored", () => {
   const server = applied();
   assert.notEqual(take(server, 8), null);
   server.persistAll();
@@ -69,13 +69,13 @@ test("Compaction: an older snapshot than the newest, or the same, is of no use",
   assert.notEqual(take(server, 10), null);
 });
 
-test("Compaction: a snapshot of what was not applied is a bug", () => {
+test("Compaction: a snapshot beyond the applied index throws an InvariantError", () => {
   const server = new ServerUnderTest({ log: TEN, commitIndex: 3 });
   server.step(() => undefined);
   assert.throws(() => server.core.snapshotTaken(4), InvariantError);
 });
 
-test("Compaction: what the own disk does not hold yet stays in the log", () => {
+test("Compaction: entries that are not yet durable locally stay in the log", () => {
   const server = new ServerUnderTest({ log: [1, 1], config: { trailingEntries: 1 } });
   const entries = [3, 4, 5, 6].map((index) => entry(index, 1));
   server.receive("n2", appendAfter(1, [2, 1], entries, { leaderCommit: 6 }));
@@ -86,7 +86,7 @@ test("Compaction: what the own disk does not hold yet stays in the log", () => {
   assert.deepEqual(output.persist?.snapshot?.beforeFirst, { index: 2, term: 1 });
 });
 
-test("Compaction: two before one is written make one switch, to the newer", () => {
+test("Compaction: of two snapshots taken before the next disk write, only the newer is recorded", () => {
   const server = applied(1);
   server.receive("n2", appendEntries({ term: 2 }));
   take(server, 5);
@@ -96,7 +96,7 @@ test("Compaction: two before one is written make one switch, to the newer", () =
   assert.deepEqual(output.persist?.snapshot?.beforeFirst, { index: 7, term: 1 });
 });
 
-test("Compaction: the members go with it, those at its last entry (§7)", () => {
+test("Compaction: a snapshot records the configuration as of its last included entry (§7)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, config: { trailingEntries: 1 } });
   const entries = [
     configurationEntry(1, 1, { voters: ["n1", "n2"], votersOutgoing: ["n1", "n2", "n3"] }),
@@ -114,7 +114,7 @@ test("Compaction: the members go with it, those at its last entry (§7)", () => 
 });
 
 // Rules: 28
-test("Compaction: the members of before are still known after a later entry is cut (§6)", () => {
+test("Compaction: truncating a configuration entry falls back to the snapshot's configuration (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, config: { trailingEntries: 1 } });
   const settled = configurationEntry(1, 1, { voters: ["n1", "n2"], retired: ["n3"] });
   const later = configurationEntry(3, 1, { voters: ["n1", "n2"], learners: ["n4"] });
@@ -128,7 +128,7 @@ test("Compaction: the members of before are still known after a later entry is c
   assert.deepEqual(server.core.view().configuration.retired, ["n3"]);
 });
 
-test("Compaction: a server that was added later takes none of before it knew the members", () => {
+test("Compaction: a server that joined later takes no snapshot before its first configuration entry", () => {
   const server = new ServerUnderTest({ voters: [], currentTerm: 1 });
   const adds = configurationEntry(3, 1, { voters: ["n2"], learners: ["n1"] });
   const entries = [entry(1, 1), entry(2, 1), adds];
@@ -138,7 +138,7 @@ test("Compaction: a server that was added later takes none of before it knew the
   assert.deepEqual(take(server, 3)?.configuration.learners, ["n1"]);
 });
 
-test("Compacted log: agrees with what it has no more, which is committed (§5.3, §7)", () => {
+test("Compacted log: an AppendEntries that overlaps compacted entries passes the consistency check (§5.3, §7)", () => {
   const server = applied(1);
   take(server, 9);
   server.persistAll();
@@ -156,7 +156,7 @@ test("Compacted log: agrees with what it has no more, which is committed (§5.3,
   );
 });
 
-test("Compacted log: its last term and index stand in elections, also when it is empty (§5.4.1, §7)", () => {
+test("Compacted log: a voter with an empty log compares candidates with its snapshot's index and term (§5.4.1, §7)", () => {
   const server = new ServerUnderTest({ snapshot: { index: 10, term: 3 } });
   assert.deepEqual([server.core.view().lastLogIndex, server.core.view().lastLogTerm], [10, 3]);
   server.receive("n2", requestVote("n2", 4, [9, 3]));
@@ -165,7 +165,7 @@ test("Compacted log: its last term and index stand in elections, also when it is
   assert.equal(server.core.view().votedFor, "n3");
 });
 
-test("Restart: with a snapshot and a window what the snapshot holds is applied already (§7)", () => {
+test("Restart: trailing entries that the snapshot covers are not applied again (§7)", () => {
   const server = new ServerUnderTest({
     snapshot: { index: 10, term: 1 },
     beforeFirst: { index: 7, term: 1 },
@@ -180,18 +180,18 @@ test("Restart: with a snapshot and a window what the snapshot holds is applied a
   );
 });
 
-test("Restart: a hint of the commit point that is older than the snapshot yields to it", () => {
+test("Restart: a stored commit index below the snapshot's index is raised to the snapshot's index", () => {
   const server = new ServerUnderTest({ snapshot: { index: 10, term: 1 }, commitIndex: 4 });
   assert.equal(server.core.view().commitIndex, 10);
   assert.equal(server.core.view().lastApplied, 10);
 });
 
-test("Restart: a log that does not meet its snapshot is refused", () => {
+test("Restart: a log that ends before the snapshot's index is rejected", () => {
   const start = { snapshot: { index: 10, term: 1 }, beforeFirst: { index: 3, term: 1 }, log: [1] };
   assert.throws(() => new ServerUnderTest(start), InvariantError);
 });
 
-test("Leader: conflicts below its first entry lead to the snapshot, within the window to appends (§7)", () => {
+test("Leader: repairs a follower from its trailing entries if possible, and otherwise sends a snapshot (§7)", () => {
   const make = (): ServerUnderTest => {
     const server = new ServerUnderTest({ log: TEN, config: { trailingEntries: 4 } });
     server.win();

@@ -19,7 +19,7 @@ function tickHeard(server: ServerUnderTest, count: number): void {
   }
 }
 
-test("Stall: a batch that takes longer than an election timeout, counted from its start (Diss. §10.2.1)", () => {
+test("Disk stall: a write that takes an election timeout marks the server as stalled (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest();
   server.tick(3);
   server.receive("n2", appendEntries({ term: 1, entries: [entry(1, 1)] }));
@@ -31,7 +31,7 @@ test("Stall: a batch that takes longer than an election timeout, counted from it
   assert.equal(server.core.view().isStalled, false);
 });
 
-test("Stall: one batch after the other is none, however long they take together", () => {
+test("Disk stall: consecutive writes that each finish within the election timeout are not a stall", () => {
   const server = new ServerUnderTest();
   for (let index = 1; index < 6; index += 1) {
     const entries = [entry(index, 1)];
@@ -44,7 +44,7 @@ test("Stall: one batch after the other is none, however long they take together"
 });
 
 // Rules: 54
-test("Stall: a leader hands over to a voter that has the log, and takes no more proposals (Diss. §10.2.1)", () => {
+test("Disk stall: a stalled leader rejects proposals and transfers leadership to an up-to-date voter (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickHeard(server, TICKS.electionTicks - 1);
@@ -58,7 +58,7 @@ test("Stall: a leader hands over to a voter that has the log, and takes no more 
   assert.equal(server.core.propose(command("y")).kind, "transferring");
 });
 
-test("Stall: a leader that nobody relieved steps down, and does not try again (Diss. §10.2.1)", () => {
+test("Disk stall: a stalled leader whose transfer fails steps down and does not campaign (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickHeard(server, 2 * TICKS.electionTicks + 1);
@@ -67,7 +67,7 @@ test("Stall: a leader that nobody relieved steps down, and does not try again (D
   assert.equal(server.core.view().role, "follower");
 });
 
-test("Stall: one that ends while it hands over lets the leader go on", () => {
+test("Disk stall: a leader whose disk recovers during an unsuccessful transfer stays leader", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickHeard(server, TICKS.electionTicks);
@@ -79,7 +79,7 @@ test("Stall: one that ends while it hands over lets the leader go on", () => {
 });
 
 // Rules: 6
-test("Stall: nobody campaigns on a stalled disk, not even when it is asked to (Diss. §10.2.1)", () => {
+test("Disk stall: a stalled server does not campaign, even on TimeoutNow (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest();
   server.receive("n2", appendEntries({ term: 1, entries: [entry(1, 1)] }));
   server.tick(5 * TICKS.electionTicks);
@@ -94,7 +94,7 @@ test("Stall: nobody campaigns on a stalled disk, not even when it is asked to (D
   server.startElection();
 });
 
-test("Stall: one that begins during a PreVote ends it (Diss. §10.2.1)", () => {
+test("Disk stall: a pre-candidate whose disk stalls abandons its campaign (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest();
   server.tick();
   // A batch that is one tick younger than the wait for the leader.
@@ -110,7 +110,7 @@ test("Stall: one that begins during a PreVote ends it (Diss. §10.2.1)", () => {
   assert.equal(server.core.view().currentTerm, 1);
 });
 
-test("Stall: the others go on without the stalled leader, and lose nothing", () => {
+test("Disk stall: the followers replace a stalled leader without losing entries", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.tick(TICKS.heartbeatTicks);

@@ -20,7 +20,7 @@ function preVoteReply(voteGranted: boolean, preVoteTerm: number, term: number): 
 }
 
 // Rules: 3
-test("Own vote: does not win before it is durable (Raft §5.2, Diss. §3.8)", () => {
+test("Candidate: counts its own vote only once that vote is durable (Raft §5.2, Diss. §3.8)", () => {
   const server = new ServerUnderTest();
   server.startElection();
   assert.equal(server.core.view().votesGranted, 0);
@@ -31,7 +31,7 @@ test("Own vote: does not win before it is durable (Raft §5.2, Diss. §3.8)", ()
 });
 
 // Rules: 3
-test("Own vote: does not count when the batch that became durable is older (Raft §5.2)", () => {
+test("Candidate: the completion of an earlier disk write does not make its own vote count (Raft §5.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   // A batch of term 2 is in flight when the election starts: its end says nothing of the vote.
   server.tick(TICKS.electionTicks - 1);
@@ -48,7 +48,7 @@ test("Own vote: does not count when the batch that became durable is older (Raft
 });
 
 // Rules: 4
-test("Votes: an answer that comes again is the same vote (Raft §5.2)", () => {
+test("Votes: a duplicate RequestVoteReply counts only once (Raft §5.2)", () => {
   const server = new ServerUnderTest({ voters: ["n1", "n2", "n3", "n4", "n5"] });
   server.startElection();
   server.persist();
@@ -70,7 +70,7 @@ test("Single voter: leads only after its vote is durable, without any message (R
 });
 
 // Rules: 8
-test("PreVote: changes nothing at the voter that is asked (Diss. §9.6)", () => {
+test("PreVote: a request does not change the voter's state (Diss. §9.6)", () => {
   for (const [from, term] of [
     ["n2", 6],
     ["n2", 99],
@@ -88,7 +88,7 @@ test("PreVote: changes nothing at the voter that is asked (Diss. §9.6)", () => 
 });
 
 // Rules: 8
-test("PreVote: asking moves neither term nor vote, whatever the answers (Diss. §9.6)", () => {
+test("PreVote: a failed pre-vote leaves currentTerm and votedFor unchanged (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ currentTerm: 5, votedFor: "n3", voters: FIVE });
   for (let tries = 0; tries < 4; tries += 1) {
     server.startPreVote();
@@ -103,7 +103,7 @@ test("PreVote: asking moves neither term nor vote, whatever the answers (Diss. �
 });
 
 // Rules: 9
-test("PreVote: whoever asks around follows nobody any more (Diss. §9.6)", () => {
+test("PreVote: a server forgets its leader when it starts a pre-vote (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   assert.equal(server.core.view().leaderId, "n2");
@@ -112,7 +112,7 @@ test("PreVote: whoever asks around follows nobody any more (Diss. §9.6)", () =>
 });
 
 // Rules: 8
-test("PreVote: only answers to this one count (Diss. §9.6)", () => {
+test("PreVote: only pre-vote replies for the proposed term are counted (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ currentTerm: 5 });
   server.startPreVote();
   server.receive("n2", preVoteReply(true, 5, 4));
@@ -123,21 +123,21 @@ test("PreVote: only answers to this one count (Diss. §9.6)", () => {
   assert.equal(server.core.view().role, "candidate");
 });
 
-test("PreVote: a grant of a voter in an earlier term counts (Diss. §9.6)", () => {
+test("PreVote: a grant counts even if the voter is in an earlier term (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ currentTerm: 5 });
   server.startPreVote();
   server.receive("n2", preVoteReply(true, 6, 2));
   assert.equal(server.core.view().role, "candidate");
 });
 
-test("PreVote: is granted by a server that itself asks around (Diss. §9.6)", () => {
+test("PreVote: a pre-candidate grants pre-votes to other servers (Diss. §9.6)", () => {
   const server = new ServerUnderTest();
   server.startPreVote();
   const { messages } = server.receive("n2", preVote("n2", 1));
   assert.deepEqual(messages, [{ to: "n2", message: preVoteReply(true, 1, 0) }]);
 });
 
-test("PreVote: a late refusal of an earlier round does not hide a grant (Diss. §9.6)", () => {
+test("PreVote: a delayed rejection from an earlier round does not cancel the same voter's grant (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ voters: FIVE, currentTerm: 5 });
   server.startPreVote();
   server.tick(TICKS.electionTicks);
@@ -149,7 +149,7 @@ test("PreVote: a late refusal of an earlier round does not hide a grant (Diss. �
   assert.equal(server.core.view().role, "candidate");
 });
 
-test("PreVote: a server that gives its vote away while it asks around asks no further (Diss. §9.6)", () => {
+test("PreVote: a pre-candidate that votes for another candidate abandons its own campaign (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.startPreVote();
   // The other already campaigns in this term: its log is as good, and the vote is still free.
@@ -161,7 +161,7 @@ test("PreVote: a server that gives its vote away while it asks around asks no fu
 });
 
 // Rules: 9
-test("PreVote: a pre-candidate behind in term learns it from the refusal (Diss. §9.6)", () => {
+test("PreVote: a pre-candidate adopts the higher term of a rejection (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ currentTerm: 3 });
   server.startPreVote();
   server.receive("n2", preVoteReply(false, 4, 8));
@@ -185,7 +185,7 @@ test("PreVote: a server that was cut off does not disturb the leader when it is 
 });
 
 // Rules: 9
-test("Elections end although one voter is terms behind the other (Raft §5.2)", () => {
+test("Election: succeeds even if one of the two live voters is several terms behind (Raft §5.2)", () => {
   for (const id of ["n1", "n2"]) {
     const cluster = new Cluster({
       logs: { n1: [1], n2: [1], n3: [1] },
@@ -198,7 +198,7 @@ test("Elections end although one voter is terms behind the other (Raft §5.2)", 
 });
 
 // Rules: 34, S16, S26
-test("Loyalty: while a leader is heard, a later term is neither voted for nor taken over (Diss. §4.2.3)", () => {
+test("Leader stickiness: a follower with a live leader grants no vote and keeps its term (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   server.tick(TICKS.electionTicks - 1);
@@ -211,7 +211,7 @@ test("Loyalty: while a leader is heard, a later term is neither voted for nor ta
   assert.equal(server.core.view().currentTerm, 1);
 });
 
-test("Loyalty: ends with the shortest election timeout (Diss. §4.2.3)", () => {
+test("Leader stickiness: a follower votes again after the minimum election timeout (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, dice: [0, 0, 9] });
   server.receive("n2", appendEntries({ term: 1 }));
   server.tick(TICKS.electionTicks);
@@ -223,14 +223,14 @@ test("Loyalty: ends with the shortest election timeout (Diss. §4.2.3)", () => {
 });
 
 // Rules: 10
-test("Loyalty: does not bind a server that knows no leader (Diss. §4.2.3)", () => {
+test("Leader stickiness: a server with no known leader votes immediately (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n3", requestVote("n3", 2));
   assert.equal(server.core.view().votedFor, "n3");
 });
 
 // Rules: 10
-test("Loyalty: ends with the term of the leader that it was for (Diss. §4.2.3)", () => {
+test("Leader stickiness: a follower votes again once it learns of a higher term (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   // A later term has begun somewhere: the leader that was heard a moment ago is none any more.
@@ -240,7 +240,7 @@ test("Loyalty: ends with the term of the leader that it was for (Diss. §4.2.3)"
 });
 
 // Rules: 10
-test("Loyalty: does not bind when the leader asked for the election itself (Diss. §3.10)", () => {
+test("Leader stickiness: does not block the election for a leadership transfer (Diss. §3.10)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   server.receive("n3", requestVote("n3", 2, [0, 0], true));
@@ -248,26 +248,26 @@ test("Loyalty: does not bind when the leader asked for the election itself (Diss
 });
 
 // Rules: S16
-test("Loyalty: a leader that hears its quorum is not replaced by a later term's candidate (Diss. §4.2.3)", () => {
+test("Leader stickiness: a leader in contact with a quorum ignores a higher-term RequestVote (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest().lead();
   assert.deepEqual(server.receive("n3", requestVote("n3", 2, [9, 1])), outputOf({}));
   assert.equal(server.core.view().role, "leader");
 });
 
-test("Vote: a message whose candidate is not its sender gets no vote (Raft §5.2)", () => {
+test("Vote: a RequestVote whose candidateId differs from its sender is denied (Raft §5.2)", () => {
   const server = new ServerUnderTest();
   const { persist } = server.receive("n3", requestVote("n2", 1));
   assert.deepEqual(persist?.hardState, { currentTerm: 1, votedFor: null, commitIndex: 0 });
 });
 
-test("Vote: a learner answers, for it may have been made a voter without knowing (Raft §6)", () => {
+test("Vote: a learner grants votes, because it may have been promoted without knowing (Raft §6)", () => {
   const server = new ServerUnderTest({ id: "n4", learners: ["n4"] });
   server.receive("n2", requestVote("n2", 1));
   assert.equal(server.core.view().votedFor, "n2");
   assert.equal(server.persist().freed.length, 1);
 });
 
-test("Learner: never campaigns, also when it is told to (Raft §6)", () => {
+test("Learner: never campaigns, even on TimeoutNow (Raft §6)", () => {
   const server = new ServerUnderTest({ id: "n4", learners: ["n4"], currentTerm: 1 });
   assert.deepEqual(server.tick(10 * TICKS.electionTicks), outputOf({}));
   server.receive("n2", { type: "TimeoutNow", term: 1, leaderId: "n2" });
@@ -275,7 +275,7 @@ test("Learner: never campaigns, also when it is told to (Raft §6)", () => {
 });
 
 // Rules: 31
-test("Joint consensus: an election needs a majority of each half (Raft §6)", () => {
+test("Joint consensus: the pre-vote and the vote each need a majority of both configurations (Raft §6)", () => {
   const start = { voters: ["n1", "n2", "n3"], votersOutgoing: ["n1", "n4", "n5"] };
   const server = new ServerUnderTest(start);
   server.startPreVote();
@@ -292,7 +292,7 @@ test("Joint consensus: an election needs a majority of each half (Raft §6)", ()
   assert.equal(server.core.view().role, "leader");
 });
 
-test("Lost leader: PreVote starts within a few ticks, and at the others a little later", () => {
+test("Leader exit: the followers start their pre-votes within a few ticks, staggered by id", () => {
   const waits = (die: number) =>
     FIVE.slice(1).map((id) => {
       const dice = Array.from({ length: 10 }, () => die);
@@ -305,7 +305,7 @@ test("Lost leader: PreVote starts within a few ticks, and at the others a little
   assert.deepEqual(waits(1), [1, 4, 6, 8]);
 });
 
-test("Lost leader: the first voter asks at once, and those that had not noticed again at the next tick", () => {
+test("Leader exit: the first voter sends PreVote immediately, and retries once at the next tick", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const asked = ["n2", "n3"].map((to) => ({ to, message: preVote("n1", 2, [0, 0]) }));
@@ -315,7 +315,7 @@ test("Lost leader: the first voter asks at once, and those that had not noticed 
   assert.deepEqual(server.tick().messages, []);
 });
 
-test("Lost leader: only a voter that saw the leader go grants at once (Diss. §4.2.3)", () => {
+test("Leader exit: a voter grants an early pre-vote only if it has detected the exit itself (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const ask = preVote("n3", 2, [0, 0]);
@@ -328,7 +328,7 @@ test("Lost leader: only a voter that saw the leader go grants at once (Diss. §4
   ]);
 });
 
-test("Lost peer: the loss of one that does not lead starts no election", () => {
+test("Follower exit: does not trigger an election", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const { electionTicksLeft } = server.core.view();
@@ -337,7 +337,7 @@ test("Lost peer: the loss of one that does not lead starts no election", () => {
   assert.equal(server.core.view().electionTicksLeft, electionTicksLeft);
 });
 
-test("Forged term: in the last term that can be encoded nobody campaigns (Raft §5.1)", () => {
+test("Term overflow: a server at the maximum term never campaigns (Raft §5.1)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", requestVote("n2", Number.MAX_SAFE_INTEGER));
   server.persistAll();

@@ -87,7 +87,7 @@ function feed(server: ServerUnderTest, one: string | { from: string; message: Ra
   else if (one === "propose") core.propose(new Uint8Array(1));
 }
 
-test("Hostile: whatever decodes is borne, in any role: no exception, no broken state", () => {
+test("Hostile input: random messages never corrupt the state or throw unexpectedly, in any role", () => {
   const roles = new Set<string>();
   const seen = new Set<string>();
   fc.assert(
@@ -128,7 +128,7 @@ function feedUnlessCommitted(
   }
 }
 
-test("Hostile: messages of a stranger neither elect nor commit (Raft §5.2)", () => {
+test("Hostile input: a vote from a non-member does not elect a candidate (Raft §5.2)", () => {
   const server = new ServerUnderTest();
   server.startElection();
   server.persist();
@@ -136,7 +136,7 @@ test("Hostile: messages of a stranger neither elect nor commit (Raft §5.2)", ()
   assert.equal(server.core.view().role, "candidate");
 });
 
-test("Determinism: equal inputs and equal dice give equal outputs", () => {
+test("Determinism: the same inputs and random values give the same outputs", () => {
   fc.assert(
     fc.property(fc.array(fc.record({ from: nodeId, message }), { maxLength: 40 }), (inputs) => {
       const [one, other] = [
@@ -153,7 +153,7 @@ test("Determinism: equal inputs and equal dice give equal outputs", () => {
   );
 });
 
-test("Same seed, same cluster: two runs of one schedule end in the same state", () => {
+test("Determinism: two cluster runs with the same schedule end in the same state", () => {
   const states = [0, 1].map(() => {
     const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
     cluster.elect("n2");

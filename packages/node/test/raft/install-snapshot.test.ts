@@ -33,7 +33,7 @@ function follower(terms: readonly number[], term: number, commitIndex = 0): Serv
   return server;
 }
 
-test("Chunk: goes to the driver, counts as contact, and is acknowledged when it is stored (Figure 13)", () => {
+test("InstallSnapshot: a chunk resets the election timer, and is acknowledged once stored (Figure 13)", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   server.tick(TICKS.electionTicks - 1);
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5, done: false });
@@ -47,7 +47,7 @@ test("Chunk: goes to the driver, counts as contact, and is acknowledged when it 
   assert.deepEqual(stored, outputOf({ messages: [{ to: "n2", message: reply }] }));
 });
 
-test("Chunk: of an earlier term is refused with the current one, and not stored (Figure 13, 1)", () => {
+test("InstallSnapshot: a chunk with a stale term is rejected and not stored (Figure 13, 1)", () => {
   const server = new ServerUnderTest({ currentTerm: 3 });
   const output = server.receive("n2", installSnapshot({ term: 2, lastIncludedIndex: 5 }));
   const message = installReply({ term: 3, lastIncludedIndex: 0, nextOffset: 0, installed: false });
@@ -55,7 +55,7 @@ test("Chunk: of an earlier term is refused with the current one, and not stored 
 });
 
 // Rules: 19
-test("Chunk: refused because of an earlier reign, it is no contact with this one (Diss. §6.2)", () => {
+test("InstallSnapshot: the rejection of a chunk from an earlier term does not count for CheckQuorum (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const { currentTerm: term } = server.core.view();
   // Sent when n1 led term 4, and long on its way.
@@ -72,7 +72,7 @@ test("Chunk: refused because of an earlier reign, it is no contact with this one
   assert.equal(server.core.view().role, "follower");
 });
 
-test("Chunk: stored when another term has begun, it is acknowledged to nobody", () => {
+test("InstallSnapshot: a chunk is not acknowledged if the term changes while it is being stored", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5, done: false });
   server.receive("n2", message);
@@ -82,7 +82,7 @@ test("Chunk: stored when another term has begun, it is acknowledged to nobody", 
   assert.deepEqual(output, outputOf({}));
 });
 
-test("Chunk: of another leader of the term, or one that contradicts itself, is ignored", () => {
+test("InstallSnapshot: a chunk with a wrong leaderId or inconsistent metadata is ignored", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   for (const parts of [
     { leaderId: "n3" },
@@ -95,7 +95,7 @@ test("Chunk: of another leader of the term, or one that contradicts itself, is i
   }
 });
 
-test("Chunk: its term and leader are taken over; a candidate gives up (Raft §5.1, §5.2)", () => {
+test("InstallSnapshot: a candidate that receives a higher-term chunk follows the sender (Raft §5.1, §5.2)", () => {
   const server = new ServerUnderTest();
   server.startElection();
   server.receive("n2", installSnapshot({ term: 2, lastIncludedIndex: 5 }));
@@ -110,10 +110,10 @@ for (const [name, log] of [
   ["empty", []],
   ["shorter", [1, 1]],
   ["conflicting", [1, 1, 1, 1, 1]],
-  ["longer, conflicting", [1, 1, 1, 1, 1, 1, 1, 1]],
+  ["longer and conflicting", [1, 1, 1, 1, 1, 1, 1, 1]],
 ] as const) {
   // Rules: 39, S6
-  test(`Install: over a log that is ${name}: all of it goes, in one batch with the switch (Figure 13, 7)`, () => {
+  test(`Snapshot install: a log that is ${name} is discarded in the same disk write (Figure 13, 7)`, () => {
     const server = follower(log, 2);
     const message = installSnapshot({
       term: 2,
@@ -155,7 +155,7 @@ for (const [name, log] of [
 }
 
 // Rules: 39
-test("Install: with the last included entry in the log nothing is sent or lost: what follows stays (Figure 13, 6)", () => {
+test("Snapshot install: a follower with the last included entry skips the transfer and keeps its log (Figure 13, 6)", () => {
   const server = follower([1, 1, 2, 2, 2], 2);
   const output = server.receive("n2", installSnapshot({ term: 2, lastIncludedIndex: 3 }));
   const message = installReply({ term: 2, lastIncludedIndex: 3 });
@@ -166,7 +166,7 @@ test("Install: with the last included entry in the log nothing is sent or lost: 
 });
 
 // Rules: 39, S6
-test("Install: older than what is committed is ignored, and said to be there", () => {
+test("Snapshot install: a snapshot below the commit index is ignored, but acknowledged as installed", () => {
   // Its log has no entry 3 any more to compare with.
   const snapshot = { index: 4, term: 1 };
   const server = new ServerUnderTest({ snapshot, currentTerm: 2, commitIndex: 4 });
@@ -181,7 +181,7 @@ test("Install: older than what is committed is ignored, and said to be there", (
   assert.equal(server.core.view().commitIndex, 4);
 });
 
-test("Install: when the log caught up while the pieces came, the file is not needed, the leader is told", () => {
+test("Snapshot install: is skipped but acknowledged if the log caught up during the transfer", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const message = installSnapshot({ term: 1, lastIncludedIndex: 2 });
   server.receive("n2", message);
@@ -200,7 +200,7 @@ test("Install: when the log caught up while the pieces came, the file is not nee
   assert.equal(server.core.view().commitIndex, 2);
 });
 
-test("Install: while a batch is in flight: the batch's entries count for nothing, their promise never leaves", () => {
+test("Snapshot install: discarded entries that were never written to disk are not acknowledged", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   server.receive("n3", appendEntries({ term: 2, leaderId: "n3", entries: [entry(1, 1)] }));
   server.receive("n3", appendAfter(2, [1, 1], [entry(2, 1), entry(3, 1)], { leaderId: "n3" }));
@@ -223,7 +223,7 @@ test("Install: while a batch is in flight: the batch's entries count for nothing
   );
 });
 
-test("Install: entries after it, before the switch is durable, are in the same log on disk", () => {
+test("Snapshot install: entries that arrive before the install is durable are persisted in the same write", () => {
   const server = new ServerUnderTest({ currentTerm: 2, log: [1] });
   server.receive("n2", appendAfter(2, [1, 1], [entry(2, 1)]));
   const message = installSnapshot({ term: 2, lastIncludedIndex: 7 });
@@ -238,7 +238,7 @@ test("Install: entries after it, before the switch is durable, are in the same l
   assert.equal(server.core.view().durableIndex, 8);
 });
 
-test("Install: a newer leader's term does it no harm, its sender is answered no more", () => {
+test("Snapshot install: completes after a leader change, without a reply to the old leader", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
@@ -250,7 +250,7 @@ test("Install: a newer leader's term does it no harm, its sender is answered no 
   assert.equal(server.core.view().leaderId, "n3");
 });
 
-test("Install: a campaign ends, the votes were asked for with the log that goes", () => {
+test("Snapshot install: aborts a campaign that was started with the discarded log", () => {
   for (const begin of ["startPreVote", "startElection"] as const) {
     const server = new ServerUnderTest({ currentTerm: 2 });
     const message = installSnapshot({ term: 2, lastIncludedIndex: 5, configuration: JOINED });
@@ -274,7 +274,7 @@ test("Install: a campaign ends, the votes were asked for with the log that goes"
   }
 });
 
-test("Install: nothing is applied until the driver says that the state is there", () => {
+test("Snapshot install: later entries are not applied until the state machine has loaded the snapshot", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
@@ -289,7 +289,7 @@ test("Install: nothing is applied until the driver says that the state is there"
   assert.deepEqual(server.step(() => undefined).committedEntries, [entry(6, 2)]);
 });
 
-test("Install: a snapshot and what follows it in one group of inputs: the snapshot comes first", () => {
+test("Snapshot install: entries received in the same step are not applied before the snapshot", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   const append = appendAfter(2, [5, 2], [entry(6, 2)], { leaderCommit: 6 });
@@ -303,7 +303,7 @@ test("Install: a snapshot and what follows it in one group of inputs: the snapsh
   assert.deepEqual(output.persist?.entries, [entry(6, 2)]);
 });
 
-test("Install: its members are in force, and votes are for logs as up to date as it", () => {
+test("Snapshot install: later votes compare the candidate's log with the snapshot, not with the discarded log", () => {
   const server = follower([1, 1, 1, 1, 1, 1, 1, 1], 2);
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
@@ -317,7 +317,7 @@ test("Install: its members are in force, and votes are for logs as up to date as
 });
 
 // Rules: 43
-test("Install: its members need not name this server: the entry that adds it comes behind it", () => {
+test("Snapshot install: a joining server accepts a snapshot whose configuration does not include it yet", () => {
   const server = new ServerUnderTest({ voters: [], currentTerm: 2 });
   const configuration = configurationOf({ voters: ["n2", "n3"] });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5, configuration });
@@ -362,7 +362,7 @@ function lose(server: ServerUnderTest): Output {
   return server.receive("n3", appendReply({ term, ...rejection, round }));
 }
 
-test("Leader: heartbeats go on meanwhile, any log agrees with them, and they move nothing", () => {
+test("Leader: heartbeats during a snapshot transfer use prevLogIndex 0, and leave the follower's progress unchanged", () => {
   const server = compactedLeader();
   lose(server);
   const seen = (): unknown => server.core.view().peers.map((peer) => ({ ...peer, silentTicks: 0 }));
@@ -376,7 +376,7 @@ test("Leader: heartbeats go on meanwhile, any log agrees with them, and they mov
   assert.deepEqual(output.snapshotsToSend, []);
 });
 
-test("Leader: a late rejection does not begin the snapshot anew", () => {
+test("Leader: a delayed AppendEntries rejection does not restart a snapshot transfer", () => {
   const server = compactedLeader();
   lose(server);
   const { currentTerm: term, round } = server.core.view();
@@ -385,7 +385,7 @@ test("Leader: a late rejection does not begin the snapshot anew", () => {
   assert.deepEqual(output, outputOf({}));
 });
 
-test("Leader: acknowledged pieces go to whoever streams them; those of others go nowhere", () => {
+test("Leader: accepts chunk acknowledgements only from the snapshot's recipient in the current term", () => {
   const server = compactedLeader();
   lose(server);
   const { currentTerm: term } = server.core.view();
@@ -399,7 +399,7 @@ test("Leader: acknowledged pieces go to whoever streams them; those of others go
   assert.deepEqual(server.receive("n3", { ...reply, term: term - 1 }), outputOf({}));
 });
 
-test("Leader: once it is installed, replication goes on behind it", () => {
+test("Leader: resumes replication after the snapshot's index once the follower has installed the snapshot", () => {
   const server = compactedLeader();
   lose(server);
   server.step((core) => core.propose(command("x")));
@@ -415,7 +415,7 @@ test("Leader: once it is installed, replication goes on behind it", () => {
   assert.equal(peer?.matchIndex, 9);
 });
 
-test("Leader: installed answers count for commits; of what it does not have they are ignored", () => {
+test("Leader: an InstallSnapshot reply counts toward a commit, unless its index is beyond the leader's log", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -426,14 +426,14 @@ test("Leader: installed answers count for commits; of what it does not have they
 });
 
 // Rules: 42
-test("Leader: a follower that crashed in the middle is sent the snapshot again", () => {
+test("Leader: resends the snapshot to a follower that crashed during the transfer", () => {
   const server = compactedLeader();
   lose(server);
   const output = server.step((core) => core.peerDown("n3"));
   assert.deepEqual(output.snapshotsToSend, ["n3"]);
 });
 
-test("Leader: an answer to a piece is contact: a long transfer does not end its leadership", () => {
+test("Leader: snapshot chunk replies count for CheckQuorum, so a long transfer does not make it step down", () => {
   const server = compactedLeader();
   lose(server);
   const { currentTerm: term } = server.core.view();
@@ -445,7 +445,7 @@ test("Leader: an answer to a piece is contact: a long transfer does not end its 
   assert.equal(server.core.view().role, "leader");
 });
 
-test("Cluster: a follower far behind, and a new server, get the snapshot and serve on", () => {
+test("Cluster: a lagging follower and a new server both catch up from a snapshot", () => {
   const cluster = new Cluster({
     logs: { n1: [], n2: [], n3: [], n4: [] },
     voters: ["n1", "n2", "n3"],
@@ -472,7 +472,7 @@ test("Cluster: a follower far behind, and a new server, get the snapshot and ser
   assert.equal(cluster.applied("n4").length, lastLogIndex, "it is on its disk");
 });
 
-test("Cluster: the leader changes in the middle; the next one sends its own", () => {
+test("Cluster: a follower catches up although the leader changes during its snapshot transfer", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.crash("n3");
@@ -493,7 +493,7 @@ test("Cluster: the leader changes in the middle; the next one sends its own", ()
   assert.equal(cluster.applied("n3").length, cluster.view("n2").lastLogIndex);
 });
 
-test("Install: members of an entry behind it, which goes with the log, are in force no more (§6)", () => {
+test("Snapshot install: discarding the log also reverts a configuration entry beyond the snapshot (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const undone = configurationEntry(7, 1, { voters: ["n1", "n9"] });
   const entries = [1, 2, 3, 4, 5, 6].map((index) => entry(index, 1));
@@ -506,7 +506,7 @@ test("Install: members of an entry behind it, which goes with the log, are in fo
   assert.deepEqual(server.core.view().configuration.voters, ["n1", "n2", "n3"]);
 });
 
-test("Leader: a removed server gets no snapshot: it needs no state any more", () => {
+test("Leader: sends no snapshot to a removed server", () => {
   const server = compactedLeader();
   server.change({ voters: ["n1", "n2"] });
   server.persistAll();
@@ -520,7 +520,7 @@ test("Leader: a removed server gets no snapshot: it needs no state any more", ()
   assert.deepEqual(output.snapshotsToSend, []);
 });
 
-test("Leader: only the replay of a 0.3 trace probes after a snapshot", () => {
+test("Leader: a follower enters the replicate state after a snapshot, or probe when a 0.3 trace is replayed", () => {
   const states = [true, false].map((hasRevision) => {
     const server = compactedLeader();
     lose(server);

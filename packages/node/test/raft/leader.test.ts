@@ -15,7 +15,7 @@ import {
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 
 // Rules: 16
-test("No-op: a new leader appends one, and commits what it inherited with it (Diss. §6.4)", () => {
+test("Leader: appends a no-op entry when it is elected (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   const { persist } = server.win();
   assert.deepEqual(persist?.entries, [noop(3, 2)]);
@@ -31,7 +31,7 @@ test("Commit: the leader counts itself only once its own disk has the entry (Dis
   assert.equal(server.persist().output.committedEntries.length, 1);
 });
 
-test("Commit: a majority without the leader commits although its own disk is slow (Diss. §10.2.1)", () => {
+test("Commit: a majority of followers commits an entry before the leader's own disk has it (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   const stored = appendReply({ term: 1, prevLogIndex: 1, matchIndex: 2 });
@@ -54,7 +54,7 @@ test("Commit: a single voter commits only after its own sync (Raft §5.3)", () =
 });
 
 // Rules: 24
-test("Limits: an entry that is larger than a message, or than a part, goes alone", () => {
+test("Limits: an entry above the message and apply size limits is still sent and applied, on its own", () => {
   const config = { appendEntriesMaxBytes: 100, applyMaxBytes: 100 };
   const server = new ServerUnderTest({ config }).lead();
   const output = server.step((core) => core.propose(new Uint8Array(500)));
@@ -66,7 +66,7 @@ test("Limits: an entry that is larger than a message, or than a part, goes alone
   assert.equal(server.stored("n2").committedEntries.length, 1);
 });
 
-test("Commit: a learner's copy does not count (Raft §6)", () => {
+test("Commit: a learner's copy of an entry does not count toward the majority (Raft §6)", () => {
   const server = new ServerUnderTest({ learners: ["n4"] }).lead();
   server.step((core) => core.propose(command("x")));
   server.persist();
@@ -75,7 +75,7 @@ test("Commit: a learner's copy does not count (Raft §6)", () => {
 });
 
 // Rules: 31
-test("Commit: while joint, a majority of each half must store the entry (Raft §6)", () => {
+test("Commit: in joint consensus, a majority of both configurations must store the entry (Raft §6)", () => {
   const server = leadJoint();
   server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -88,7 +88,7 @@ test("Commit: while joint, a majority of each half must store the entry (Raft §
 });
 
 // Rules: 11
-test("CheckQuorum: a leader that no majority answers steps down after an election timeout (Diss. §6.2)", () => {
+test("CheckQuorum: a leader steps down after an election timeout without replies from a majority (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ voters: FIVE }).lead();
   for (let ticks = 0; ticks < 3 * TICKS.electionTicks; ticks += 1) {
     const { lastLogIndex } = server.core.view();
@@ -111,7 +111,7 @@ test("CheckQuorum: a leader that no majority answers steps down after an electio
   );
 });
 
-test("CheckQuorum: only answers to AppendEntries count, not vote requests (Diss. §6.2)", () => {
+test("CheckQuorum: incoming PreVote and ReadIndex requests do not count as contact with followers (Diss. §6.2)", () => {
   const server = new ServerUnderTest().lead();
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
     server.receive("n2", preVote("n2", 2, [1, 1]));
@@ -122,7 +122,7 @@ test("CheckQuorum: only answers to AppendEntries count, not vote requests (Diss.
 });
 
 // Rules: 11
-test("CheckQuorum: while joint, contact with one half does not do (Diss. §6.2, Raft §6)", () => {
+test("CheckQuorum: in joint consensus, a leader that reaches only one configuration steps down (Diss. §6.2, Raft §6)", () => {
   const server = leadJoint();
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
     for (const from of ["n2", "n3"]) {
@@ -133,7 +133,7 @@ test("CheckQuorum: while joint, contact with one half does not do (Diss. §6.2, 
   assert.equal(server.core.view().role, "follower");
 });
 
-test("CheckQuorum: a leader whose followers' processes are gone does not wait for their silence (Diss. §6.2)", () => {
+test("CheckQuorum: a leader steps down immediately when a majority's processes have exited (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ voters: FIVE }).lead();
   for (const gone of ["n2", "n3"]) server.step((core) => core.peerDown(gone));
   assert.equal(server.core.view().role, "leader", "two of five may go");
@@ -145,7 +145,7 @@ test("CheckQuorum: a leader whose followers' processes are gone does not wait fo
 });
 
 // Rules: 55
-test("CheckQuorum: a follower whose disk stalls is heard, also while it is probed (Diss. §10.2.1)", () => {
+test("CheckQuorum: a follower with a stalled disk still counts as active, even in the probe state (Diss. §10.2.1)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.propose("n1", "lost on its way");
@@ -179,7 +179,7 @@ test("CheckQuorum: a leader that is cut off stops leading, and takes no more pro
 });
 
 // Rules: 24
-test("Overload: proposals are refused while too many bytes are uncommitted; one always fits", () => {
+test("Overload: proposals are rejected while uncommitted bytes exceed the limit, but a lone large entry is accepted", () => {
   const server = new ServerUnderTest({ config: { uncommittedMaxBytes: 100 } }).lead();
   assert.equal(server.core.propose(new Uint8Array(4096)).kind, "accepted");
   assert.deepEqual(server.core.propose(command("x")), { kind: "overloaded" });
@@ -190,7 +190,7 @@ test("Overload: proposals are refused while too many bytes are uncommitted; one 
 });
 
 // Rules: 24, 26
-test("Apply: committed entries come in bounded parts, in order, each once", () => {
+test("Apply: committed entries are delivered once each, in order and in bounded batches", () => {
   const server = new ServerUnderTest({ config: { applyMaxBytes: 100 } }).lead();
   const texts = ["a", "b", "c", "d", "e"];
   server.step((core) => {

@@ -22,7 +22,7 @@ function answer(server: ServerUnderTest, ...from: readonly NodeId[]): void {
   }
 }
 
-test("Transfer: a target that has the whole log is asked to campaign at once (Diss. §3.10)", () => {
+test("Leadership transfer: an up-to-date target is sent TimeoutNow immediately (Diss. §3.10)", () => {
   const server = new ServerUnderTest().lead();
   const output = server.step((core) => {
     assert.deepEqual(core.transferLeadership("n3"), { kind: "started", target: "n3" });
@@ -32,7 +32,7 @@ test("Transfer: a target that has the whole log is asked to campaign at once (Di
 });
 
 // Rules: 53
-test("Transfer: a target that lags is brought up to date first (Diss. §3.10)", () => {
+test("Leadership transfer: a lagging target is brought up to date first (Diss. §3.10)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   const started = server.step((core) => core.transferLeadership("n3"));
@@ -47,14 +47,14 @@ test("Transfer: a target that lags is brought up to date first (Diss. §3.10)", 
 });
 
 // Rules: 53
-test("Transfer: no proposals are taken meanwhile (Diss. §3.10)", () => {
+test("Leadership transfer: the leader rejects proposals during the transfer (Diss. §3.10)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.transferLeadership("n3"));
   assert.deepEqual(server.core.propose(command("x")), { kind: "transferring", target: "n3" });
 });
 
 // Rules: 53
-test("Transfer: given up after an election timeout; the leader serves on (Diss. §3.10)", () => {
+test("Leadership transfer: is aborted after an election timeout, and proposals resume (Diss. §3.10)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.transferLeadership("n3"));
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
@@ -66,7 +66,7 @@ test("Transfer: given up after an election timeout; the leader serves on (Diss. 
   assert.equal(server.core.propose(command("x")).kind, "accepted");
 });
 
-test("Transfer: without a name, the voter with the longest log that was heard from", () => {
+test("Leadership transfer: the default target is the active voter with the longest log", () => {
   const server = new ServerUnderTest({ learners: ["n9"] }).lead();
   answer(server, "n9");
   server.step((core) => core.propose(command("x")));
@@ -77,7 +77,7 @@ test("Transfer: without a name, the voter with the longest log that was heard fr
   });
 });
 
-test("Transfer: without a name, a server that failed to take over comes after the others", () => {
+test("Leadership transfer: after a failed attempt, the default target is a different voter", () => {
   const server = new ServerUnderTest().lead();
   for (const target of ["n2", "n3", "n2"]) {
     server.step((core) => {
@@ -90,7 +90,7 @@ test("Transfer: without a name, a server that failed to take over comes after th
   }
 });
 
-test("Transfer: without a name, a server that lacks committed entries comes last of all", () => {
+test("Leadership transfer: a voter that lacks committed entries is the last choice as the default target", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -108,7 +108,7 @@ test("Transfer: without a name, a server that lacks committed entries comes last
   }
 });
 
-test("Transfer: without a name, works at any tick of a leader that hears its followers", () => {
+test("Leadership transfer: a default target is found at any tick while the followers respond", () => {
   for (let ticks = 0; ticks <= 2 * TICKS.electionTicks; ticks += 1) {
     const server = new ServerUnderTest().lead();
     for (let passed = 0; passed < ticks; passed += 1) {
@@ -119,7 +119,7 @@ test("Transfer: without a name, works at any tick of a leader that hears its fol
   }
 });
 
-test("Transfer: refused to itself, to a stranger, to a learner, and while one is under way", () => {
+test("Leadership transfer: is rejected for the leader itself, a non-member or a learner, and during another transfer", () => {
   const kinds = ["n1", "n7", "n4"].map((target) => {
     const server = new ServerUnderTest({ learners: ["n4"] }).lead();
     return server.core.transferLeadership(target).kind;
@@ -134,7 +134,7 @@ test("Transfer: refused to itself, to a stranger, to a learner, and while one is
 });
 
 // Rules: 53
-test("TimeoutNow: the target campaigns without PreVote, past the others' loyalty (Diss. §3.10)", () => {
+test("TimeoutNow: the target skips PreVote and marks its RequestVote as a leadership transfer (Diss. §3.10)", () => {
   const server = new ServerUnderTest({ id: "n3", currentTerm: 1, log: [1] });
   server.receive("n1", appendEntries({ term: 1, leaderId: "n1", prevLogIndex: 1, prevLogTerm: 1 }));
   const output = server.receive("n1", timeoutNow);
@@ -152,7 +152,7 @@ test("TimeoutNow: the target campaigns without PreVote, past the others' loyalty
 });
 
 // Rules: 53
-test("TimeoutNow: the old leader's heartbeat does not stop the target (Diss. §3.10)", () => {
+test("TimeoutNow: the old leader's heartbeat does not stop the target's campaign (Diss. §3.10)", () => {
   const server = new ServerUnderTest({ id: "n3", currentTerm: 1 });
   server.receive("n1", timeoutNow);
   server.receive("n1", appendEntries({ term: 1, leaderId: "n1" }));
@@ -160,7 +160,7 @@ test("TimeoutNow: the old leader's heartbeat does not stop the target (Diss. §3
 });
 
 // Rules: 53
-test("TimeoutNow: the election after a failed one waits for voters again (Diss. §3.10)", () => {
+test("TimeoutNow: if the election fails, the next campaign uses PreVote again (Diss. §3.10)", () => {
   const server = new ServerUnderTest({ id: "n3", currentTerm: 1 });
   server.receive("n1", timeoutNow);
   server.persist();
@@ -175,7 +175,7 @@ test("TimeoutNow: the election after a failed one waits for voters again (Diss. 
   assert.equal(server.core.view().currentTerm, 3);
 });
 
-test("Transfer: ends with the leadership; the next one starts without it (Diss. §3.10)", () => {
+test("Leadership transfer: the target is cleared when the leader steps down (Diss. §3.10)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.transferLeadership("n3"));
   server.receive("n3", requestVote("n3", 2, [1, 1], true));
@@ -186,7 +186,7 @@ test("Transfer: ends with the leadership; the next one starts without it (Diss. 
   assert.equal(server.core.view().transferTarget, null);
 });
 
-test("Transfer: a cluster changes its leader within one exchange and loses nothing (Diss. §3.10)", () => {
+test("Leadership transfer: completes without an election timeout, and loses no entries (Diss. §3.10)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   for (const text of ["a", "b", "c"]) cluster.propose("n1", text);

@@ -17,7 +17,7 @@ function isGranted(server: ServerUnderTest, request: RequestVote): boolean {
   return server.core.view().votedFor === "n3";
 }
 
-test("Lease: a voter keeps its loyalty for the whole time, whatever it learns (Diss. §6.4.1)", () => {
+test("Leader lease: a follower withholds its vote during the lease, even after seeing a higher term (Diss. §6.4.1)", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads } });
     server.tick(TICKS.electionTicks);
@@ -30,7 +30,7 @@ test("Lease: a voter keeps its loyalty for the whole time, whatever it learns (D
 });
 
 // Rules: 48
-test("Lease: nor does it vote in a term that it learned otherwise, until its time is over (Diss. §6.4.1)", () => {
+test("Leader lease: a follower already in the candidate's term votes only after the lease expires (Diss. §6.4.1)", () => {
   const candidate = requestVote("n3", 2);
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads }, dice: [0, 9, 9] });
@@ -46,14 +46,14 @@ test("Lease: nor does it vote in a term that it learned otherwise, until its tim
   }
 });
 
-test("Lease: in such a term the election that the leader asked for is not held up (Diss. §3.10)", () => {
+test("Leader lease: a follower already in the candidate's term votes at once in a leadership transfer (Diss. §3.10)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, ...LEASES });
   server.receive("n2", appendEntries({ term: 1 }));
   server.receive("n3", { type: "PreVoteReply", term: 2, preVoteTerm: 2, voteGranted: false });
   assert.equal(isGranted(server, requestVote("n3", 2, [0, 0], true)), true);
 });
 
-test("Lease: the loyalty ends with the shortest election timeout (Diss. §6.4.1)", () => {
+test("Leader lease: a follower votes again after the minimum election timeout (Diss. §6.4.1)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, ...LEASES, dice: [0, 9, 9, 9] });
   server.receive("n2", appendEntries({ term: 1 }));
   server.tick(TICKS.electionTicks - 1);
@@ -63,7 +63,7 @@ test("Lease: the loyalty ends with the shortest election timeout (Diss. §6.4.1)
 });
 
 // Rules: 48
-test("Lease: a restarted voter holds the promise that it may have made just before", () => {
+test("Leader lease: a restarted follower withholds its vote, because a lease may still be running", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads } });
     const [reply] = server.receive("n3", preVote("n3", 2)).messages;
@@ -72,7 +72,7 @@ test("Lease: a restarted voter holds the promise that it may have made just befo
   }
 });
 
-test("Lease: the loss of the leader's process hurries no election: its lease may still be used", () => {
+test("Leader lease: with lease reads on, the leader's exit does not trigger an early election", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads } });
     server.receive("n2", appendEntries({ term: 1 }));
@@ -82,13 +82,13 @@ test("Lease: the loss of the leader's process hurries no election: its lease may
   }
 });
 
-test("Lease: an election that the leader asked for is not held up (Diss. §3.10)", () => {
+test("Leader lease: does not delay the election for a leadership transfer (Diss. §3.10)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, ...LEASES });
   server.receive("n2", appendEntries({ term: 1 }));
   assert.equal(isGranted(server, requestVote("n3", 2, [0, 0], true)), true);
 });
 
-test("Lease: none before an entry of the own term is committed, none without leadership", () => {
+test("Leader lease: only a leader that has committed an entry of its term serves lease reads", () => {
   const server = new ServerUnderTest();
   assert.equal(server.core.leaseReadIndex(), null);
   server.win();
@@ -101,7 +101,7 @@ test("Lease: none before an entry of the own term is committed, none without lea
 });
 
 // Rules: 48
-test("Lease: given up for good with TimeoutNow, which may arrive after the transfer's end", () => {
+test("Leader lease: sending TimeoutNow disables lease reads for the term, even if the transfer is aborted", () => {
   const server = new ServerUnderTest(LEASES);
   server.tick(TICKS.electionTicks);
   server.lead();
@@ -117,7 +117,7 @@ test("Lease: given up for good with TimeoutNow, which may arrive after the trans
   assert.equal(server.core.leaseReadIndex(), null);
 });
 
-test("Lease: rounds go on with the heartbeats when nobody reads, and only with leases", () => {
+test("Leader lease: each heartbeat of an idle leader starts a confirmation round only if lease reads are on", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ config: { leaseReads } }).lead();
     const { round } = server.core.view();
@@ -126,7 +126,7 @@ test("Lease: rounds go on with the heartbeats when nobody reads, and only with l
   }
 });
 
-test("Lease: a round is confirmed by a majority's echo (Diss. §6.4.1)", () => {
+test("Leader lease: a heartbeat round is confirmed once a majority of voters acknowledges it (Diss. §6.4.1)", () => {
   const server = new ServerUnderTest({
     voters: ["n1", "n2", "n3", "n4", "n5"],
     learners: ["n6"],
@@ -142,7 +142,7 @@ test("Lease: a round is confirmed by a majority's echo (Diss. §6.4.1)", () => {
   assert.equal(server.core.view().confirmedRound, round);
 });
 
-test("Lease: a single voter confirms its rounds by itself", () => {
+test("Leader lease: a single-node cluster confirms its heartbeat rounds without any reply", () => {
   const server = new ServerUnderTest({ voters: ["n1"], ...LEASES }).lead();
   server.tick(3 * TICKS.heartbeatTicks);
   const { round, confirmedRound } = server.core.view();

@@ -52,7 +52,7 @@ function cluster(voters: readonly NodeId[], ...others: NodeId[]): Cluster {
 }
 
 // Rules: S22
-test("Change: voters by C_old,new, in force at once, then C_new when that is committed (§6)", () => {
+test("Membership change: C_old,new takes effect when appended, and C_new follows once it commits (§6)", () => {
   const server = leadJoint();
   const joint = server.core.view();
   assert.deepEqual(joint.configuration.voters, ["n1", "n2", "n3"]);
@@ -74,7 +74,7 @@ test("Change: voters by C_old,new, in force at once, then C_new when that is com
 });
 
 // Rules: 31, S22
-test("Change: C_old,new is left once it is committed itself, not with an entry before it (§6)", () => {
+test("Membership change: committing an entry before C_old,new does not end joint consensus (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.change({ voters: ["n1", "n2", "n4"] });
@@ -84,7 +84,7 @@ test("Change: C_old,new is left once it is committed itself, not with an entry b
   assert.deepEqual({ commitIndex, configurationIndex }, { commitIndex: 2, configurationIndex: 3 });
 });
 
-test("Change: learners by a plain entry, without C_old,new (Diss. §4.2.1)", () => {
+test("Membership change: adding a learner needs no joint consensus (Diss. §4.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n1", "n2", "n3"], learners: ["n4"] });
   const { configuration } = server.core.view();
@@ -93,7 +93,7 @@ test("Change: learners by a plain entry, without C_old,new (Diss. §4.2.1)", () 
 });
 
 // Rules: 25
-test("Change: an id or an address that nobody could read is refused", () => {
+test("Membership change: a malformed id or address is rejected", () => {
   const server = new ServerUnderTest({ voters: ["n1"] }).lead();
   const before = server.core.view().configurationIndex;
   for (const [id, address] of [
@@ -108,7 +108,7 @@ test("Change: an id or an address that nobody could read is refused", () => {
 });
 
 // Rules: 29
-test("Change: one at a time, until C_new is committed", () => {
+test("Membership change: a second change is rejected until C_new is committed", () => {
   const server = leadJoint();
   const target = { voters: ["n1", "n2"] };
   assert.match(refusal(ask(server, target, { force: true })), /^changeInProgress/u);
@@ -121,7 +121,7 @@ test("Change: one at a time, until C_new is committed", () => {
   assert.equal(ask(server, target, { force: true }).kind, "accepted");
 });
 
-test("Change: learners too, one at a time", () => {
+test("Membership change: a second learner change is rejected while the first is uncommitted", () => {
   const server = new ServerUnderTest().lead();
   const voters = ["n1", "n2", "n3"];
   server.change({ voters, learners: ["n4"] });
@@ -129,7 +129,7 @@ test("Change: learners too, one at a time", () => {
 });
 
 // Rules: 30
-test("Change: not before an entry of the leader's own term is committed (the bug of 2015)", () => {
+test("Membership change: is rejected until the leader commits an entry of its own term (the 2015 Raft bug)", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   server.win();
   assert.match(refusal(ask(server, { voters: ["n1", "n2"] }, { force: true })), /^notReady/u);
@@ -138,7 +138,7 @@ test("Change: not before an entry of the leader's own term is committed (the bug
   assert.equal(ask(server, { voters: ["n1", "n2"] }).kind, "accepted");
 });
 
-test("Change: only by a leader, and not while it hands over", () => {
+test("Membership change: is rejected by a follower, and by a leader during a leadership transfer", () => {
   const server = new ServerUnderTest();
   assert.deepEqual(ask(server, { voters: ["n1"] }), { kind: "notLeader", leaderId: null });
   const leader = new ServerUnderTest().lead();
@@ -146,14 +146,14 @@ test("Change: only by a leader, and not while it hands over", () => {
   assert.match(refusal(ask(leader, { voters: ["n1", "n2"] })), /^changeInProgress: leadership/u);
 });
 
-test("Change: refused when the members are not those it was thought of for", () => {
+test("Membership change: is rejected if expectedIndex does not match the current configuration", () => {
   const server = new ServerUnderTest().lead();
   const target = { voters: ["n1", "n2"] };
   assert.match(refusal(ask(server, target, { expectedIndex: 1 })), /^conflict/u);
   assert.equal(ask(server, target, { expectedIndex: 0 }).kind, "accepted");
 });
 
-test("Change: what breaks a rule of members is refused", () => {
+test("Membership change: an invalid configuration, such as no voters or duplicate ids, is rejected", () => {
   const server = new ServerUnderTest({ learners: ["n4"] }).lead();
   const place = { id: "n1", address: "x".repeat(1000) };
   for (const parts of [
@@ -173,7 +173,7 @@ test("Change: what breaks a rule of members is refused", () => {
 });
 
 // Rules: 35
-test("Change: an id is used once; a learner that a joint change drops is retired, too", () => {
+test("Membership change: the id of a removed voter or learner cannot be reused", () => {
   const server = new ServerUnderTest({ learners: ["n4"] }).lead();
   server.change({ voters: ["n1", "n2"] });
   server.persistAll();
@@ -187,7 +187,7 @@ test("Change: an id is used once; a learner that a joint change drops is retired
   }
 });
 
-test("Change: addresses of others are kept, those of whoever leaves are forgotten", () => {
+test("Membership change: the configuration keeps the addresses of remaining members only", () => {
   const server = new ServerUnderTest().lead();
   const address = (id: NodeId, port: number) => ({ id, address: `127.0.0.1:${port}` });
   const voters = ["n1", "n2", "n3"];
@@ -201,7 +201,7 @@ test("Change: addresses of others are kept, those of whoever leaves are forgotte
 });
 
 // Rules: 63
-test("Quorum at risk: a silent server counts as lost; the reason has the arithmetic", () => {
+test("Membership change: is rejected if too few of the new voters respond, and the error gives the counts", () => {
   const server = new ServerUnderTest().lead();
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
     server.stored("n2");
@@ -214,7 +214,7 @@ test("Quorum at risk: a silent server counts as lost; the reason has the arithme
 });
 
 // Rules: 63
-test("Quorum at risk: a voter that is new and has never answered counts as lost; force overrides", () => {
+test("Membership change: a new voter counts as unreachable until it has replied to the leader", () => {
   const server = new ServerUnderTest({ voters: ["n1"] }).lead();
   const target = { voters: ["n1", "n2"] };
   assert.match(
@@ -233,7 +233,7 @@ test("Quorum at risk: a voter that is new and has never answered counts as lost;
 });
 
 // Rules: 28
-test("Rollback: when its entry is cut, the members are those of before (§6)", () => {
+test("Rollback: truncating a configuration entry restores the previous configuration (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const parts = { voters: ["n1", "n4"], votersOutgoing: ["n1", "n2", "n3"] };
   server.receive(
@@ -248,7 +248,7 @@ test("Rollback: when its entry is cut, the members are those of before (§6)", (
 });
 
 // Rules: S23b
-test("Rollback: a leader that dies before C_old,new is anywhere else leaves C_old", () => {
+test("Rollback: the cluster stays in C_old if the leader crashes before replicating C_old,new", () => {
   const all = cluster(["n1", "n2", "n3"], "n4");
   assert.equal(all.changeMembers("n1", { voters: ["n1", "n4"] }, { force: true }).kind, "accepted");
   all.finishWrite("n1");
@@ -262,7 +262,7 @@ test("Rollback: a leader that dies before C_old,new is anywhere else leaves C_ol
 });
 
 // Rules: 29
-test("New leader: finishes the change that it finds in its log", () => {
+test("New leader: completes an unfinished membership change from its log", () => {
   const all = cluster(["n1", "n2", "n3"], "n4");
   const { commitIndex } = all.view("n1");
   all.changeMembers("n1", { voters: ["n1", "n2", "n4"] }, { force: true });
@@ -281,7 +281,7 @@ test("New leader: finishes the change that it finds in its log", () => {
 });
 
 // Rules: 31, S23c
-test("New leader: a committed C_old,new is left as soon as its no-op is committed", () => {
+test("New leader: with C_old,new committed, appends C_new as soon as its own no-op commits", () => {
   const joint = configurationEntry(1, 1, {
     voters: ["n1", "n2"],
     votersOutgoing: ["n1", "n2", "n3"],
@@ -298,7 +298,7 @@ test("New leader: a committed C_old,new is left as soon as its no-op is committe
 });
 
 // Rules: 32, S25
-test("Removed leader: leads without counting itself, hands over and retires on commit (§6)", () => {
+test("Removed leader: does not count itself in the quorum, and transfers leadership once C_new commits (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n2", "n3"] });
   server.persistAll();
@@ -323,7 +323,7 @@ test("Removed leader: leads without counting itself, hands over and retires on c
 });
 
 // Rules: 32
-test("Removed leader: the others have a leader without an election timeout (Diss. §4.2.2)", () => {
+test("Removed leader: a successor is elected without waiting for an election timeout (Diss. §4.2.2)", () => {
   const all = cluster(["n1", "n2", "n3"]);
   all.changeMembers("n1", { voters: ["n2", "n3"] });
   all.settle();
@@ -331,7 +331,7 @@ test("Removed leader: the others have a leader without an election timeout (Diss
   assert.ok(["n2", "n3"].some((id) => all.view(id).role === "leader"));
 });
 
-test("Removed leader: reads and a hand-over end with its leadership, nothing is left", () => {
+test("Removed leader: aborts its pending reads and leadership transfer when it steps down", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n2", "n3"] });
   server.persistAll();
@@ -349,7 +349,7 @@ test("Removed leader: reads and a hand-over end with its leadership, nothing is 
 });
 
 // Rules: 34, S26
-test("Removed follower: is told that it is out, then forgotten; it campaigns no more", () => {
+test("Removed follower: is replicated to until it learns of its removal, and then never campaigns", () => {
   const all = cluster(["n1", "n2", "n3"]);
   all.changeMembers("n1", { voters: ["n1", "n2"] });
   all.settle();
@@ -374,7 +374,7 @@ test("Removed follower: is told that it is out, then forgotten; it campaigns no 
 });
 
 // Rules: 34
-test("Removed follower: its answer of a later term deposes nobody; a leader's request does (§6)", () => {
+test("Removed follower: its higher-term reply does not depose the leader, but its AppendEntries does (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n1", "n2"] });
   server.persistAll();
@@ -390,7 +390,7 @@ test("Removed follower: its answer of a later term deposes nobody; a leader's re
 });
 
 // Rules: 34
-test("Removed follower: one that is down is forgotten after a while", () => {
+test("Removed follower: the leader stops tracking an unreachable removed follower after a timeout", () => {
   const all = cluster(["n1", "n2", "n3"]);
   all.crash("n3");
   all.changeMembers("n1", { voters: ["n1", "n2"] });
@@ -402,7 +402,7 @@ test("Removed follower: one that is down is forgotten after a while", () => {
 });
 
 // Rules: 34, S26
-test("Removed server: one that was not told campaigns, and disturbs nobody (§6)", () => {
+test("Removed server: a server that missed its own removal cannot disrupt the leader (§6)", () => {
   const all = cluster(["n1", "n2", "n3"]);
   all.isolate("n3");
   all.changeMembers("n1", { voters: ["n1", "n2"] });
@@ -417,7 +417,7 @@ test("Removed server: one that was not told campaigns, and disturbs nobody (§6)
 });
 
 // Rules: 12
-test("Outside its latest, uncommitted members: it still campaigns, not counting itself (Diss. §4.2.2)", () => {
+test("Removed server: campaigns while its removal is uncommitted, without counting its own vote (Diss. §4.2.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const entries = [
     configurationEntry(1, 1, { voters: ["n2", "n3"], votersOutgoing: ["n1", "n2", "n3"] }),
@@ -434,7 +434,7 @@ test("Outside its latest, uncommitted members: it still campaigns, not counting 
 });
 
 // Rules: 12
-test("Outside its latest members: it campaigns if it votes in any that may be in force (Diss. §4.2.2)", () => {
+test("Removed server: campaigns if it is a voter in any configuration that may still be in effect (Diss. §4.2.2)", () => {
   const server = new ServerUnderTest({ id: "n9", voters: ["n1"], currentTerm: 1 });
   const entries = [
     configurationEntry(1, 1, { voters: ["n1"], learners: ["n8", "n9"] }),
@@ -450,7 +450,7 @@ test("Outside its latest members: it campaigns if it votes in any that may be in
 });
 
 // Rules: 12, S26
-test("Outside its members once they are committed: it campaigns no more (§6)", () => {
+test("Removed server: never campaigns once it knows that its removal is committed (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const entries = [configurationEntry(1, 1, { voters: ["n2", "n3"] })];
   server.receive("n2", appendEntries({ term: 1, entries, leaderCommit: 1 }));
@@ -462,7 +462,7 @@ test("Outside its members once they are committed: it campaigns no more (§6)", 
 });
 
 // Rules: 13
-test("Learner: votes when it is asked, it may have been promoted unknowingly", () => {
+test("Learner: grants pre-votes and votes, because it may have been promoted without knowing", () => {
   const server = new ServerUnderTest({ id: "n4", voters: ["n1", "n2", "n3"], learners: ["n4"] });
   const asked = server.receive("n1", preVote("n1", 1));
   assert.deepEqual(asked.messages.at(0)?.message, {
@@ -477,7 +477,7 @@ test("Learner: votes when it is asked, it may have been promoted unknowingly", (
 });
 
 // Rules: 12
-test("Learner: never campaigns; one that waits to be added neither", () => {
+test("Learner: neither a learner nor a server waiting to be added ever campaigns", () => {
   for (const start of [{ voters: ["n2"], learners: ["n1"] }, { voters: [] }]) {
     const server = new ServerUnderTest(start);
     server.tick(5 * TICKS.electionTicks);
@@ -487,7 +487,7 @@ test("Learner: never campaigns; one that waits to be added neither", () => {
 });
 
 // Rules: 33
-test("Promotion: a staging learner votes as soon as a round was short (Diss. §4.2.1)", () => {
+test("Learner promotion: happens once a catch-up round completes within an election timeout (Diss. §4.2.1)", () => {
   const all = cluster(["n1"], "n2");
   all.propose("n1", "before");
   all.settle();
@@ -505,7 +505,7 @@ test("Promotion: a staging learner votes as soon as a round was short (Diss. §4
 });
 
 // Rules: 33, S24
-test("Promotion: not before a round of catching up has ended (Diss. §4.2.1)", () => {
+test("Learner promotion: does not happen before a catch-up round has completed (Diss. §4.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n1", "n2", "n3"], learners: ["n4"], staging: ["n4"] });
   server.persistAll();
@@ -522,7 +522,7 @@ test("Promotion: not before a round of catching up has ended (Diss. §4.2.1)", (
 });
 
 // Rules: 33
-test("Promotion: given up after ten rounds that were not short; it stays a learner", () => {
+test("Learner promotion: is abandoned after ten slow catch-up rounds, and the server stays a learner", () => {
   const server = new ServerUnderTest({ voters: ["n1"] }).lead();
   server.change({ voters: ["n1"], learners: ["n2"], staging: ["n2"] });
   server.persistAll();
@@ -544,7 +544,7 @@ test("Promotion: given up after ten rounds that were not short; it stays a learn
 });
 
 // Rules: 33
-test("Promotion: given up when it is never heard: a typo in its port?", () => {
+test("Learner promotion: is abandoned after 20 election timeouts without a reply from the learner", () => {
   const server = new ServerUnderTest({ voters: ["n1"] }).lead();
   server.change({ voters: ["n1"], learners: ["n2"], staging: ["n2"] });
   server.persistAll();
@@ -555,7 +555,7 @@ test("Promotion: given up when it is never heard: a typo in its port?", () => {
   assert.deepEqual(server.core.view().configuration.learners, ["n2"]);
 });
 
-test("Promotion: two at once, one after the other; waiting for the other counts against none", () => {
+test("Learner promotion: two learners that are added together both become voters", () => {
   const all = cluster(["n1"], "n2", "n3");
   all.changeMembers("n1", { voters: ["n1"], learners: ["n2", "n3"], staging: ["n2", "n3"] });
   all.tick(TICKS.electionTicks);
@@ -563,7 +563,7 @@ test("Promotion: two at once, one after the other; waiting for the other counts 
   assert.deepEqual(all.view("n3").configuration.voters, ["n1", "n2", "n3"]);
 });
 
-test("Promotion: whoever leads carries it on (Diss. §4.2.1)", () => {
+test("Learner promotion: a new leader continues a pending promotion (Diss. §4.2.1)", () => {
   const all = cluster(["n1", "n2", "n3"], "n4");
   all.crash("n4");
   all.changeMembers("n1", { voters: ["n1", "n2", "n3"], learners: ["n4"], staging: ["n4"] });
@@ -595,7 +595,7 @@ for (const [from, to] of [
     ["n1", "n2", "n3", "n4", "n5", "n6"],
   ],
 ] as const) {
-  test(`Change: ${from.join()} to ${to.join()}: all of the new members have it, and serve (§6)`, () => {
+  test(`Membership change: ${from.join()} to ${to.join()} completes, and the new cluster commits writes (§6)`, () => {
     const all = cluster(from, ...to.filter((id) => !(from as readonly NodeId[]).includes(id)));
     assert.equal(all.changeMembers("n1", { voters: to }, { force: true }).kind, "accepted");
     all.tick(5 * TICKS.electionTicks);
@@ -616,7 +616,7 @@ for (const [from, to] of [
 }
 
 // Rules: S21
-test("Direct switch of 3 to 5 would make two majorities: joint, neither half elects alone", () => {
+test("Joint consensus: when growing from 3 to 5 voters, neither the old nor the new majority can elect alone", () => {
   const leader = new ServerUnderTest({ voters: ["n1", "n2", "n3"] }).lead();
   leader.change({ voters: FIVE });
   const { voters: incoming, votersOutgoing } = leader.core.view().configuration;
@@ -635,7 +635,7 @@ test("Direct switch of 3 to 5 would make two majorities: joint, neither half ele
 });
 
 // Rules: 58
-test("Lost log: a follower whose disk lost what it stored is sent it again (Raft §5.4.1)", () => {
+test("Lost log: the leader resends entries that a follower acknowledged and then lost (Raft §5.4.1)", () => {
   const server = new ServerUnderTest().lead();
   for (let count = 0; count < 4; count += 1) server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -659,10 +659,10 @@ test("Lost log: a follower whose disk lost what it stored is sent it again (Raft
 });
 
 for (const [how, storesMore] of [
-  ["it stores more after all", appendReply({ term: 1, prevLogIndex: 5, matchIndex: 5 })],
-  ["a snapshot brings it more", installReply({ term: 1, lastIncludedIndex: 5 })],
+  ["acknowledged more entries", appendReply({ term: 1, prevLogIndex: 5, matchIndex: 5 })],
+  ["installed a snapshot", installReply({ term: 1, lastIncludedIndex: 5 })],
 ] as const) {
-  test(`Lost log: when ${how}, the doubt was for nothing`, () => {
+  test(`Lost log: a stale rejection does not reset matchIndex if the follower has since ${how}`, () => {
     const server = new ServerUnderTest().lead();
     for (let count = 0; count < 4; count += 1) server.step((core) => core.propose(command("x")));
     server.persistAll();
@@ -676,7 +676,7 @@ for (const [how, storesMore] of [
   });
 }
 
-test("Promotion: one that is tried again begins anew: its old rounds count for nothing", () => {
+test("Learner promotion: cancelling a promotion resets its count of catch-up rounds", () => {
   const server = new ServerUnderTest({ voters: ["n1"] }).lead();
   const staging = { voters: ["n1"], learners: ["n2"], staging: ["n2"] };
   server.change(staging);

@@ -197,7 +197,7 @@ for (const [size, numRuns] of [
   [3, isLong ? 400 : sampled(120)],
   [5, isLong ? 200 : sampled(60)],
 ] as const) {
-  test(`Soup: ${size} servers, any order of messages, writes, crashes, changes of members, snapshots: Figure 3 holds at every step`, () => {
+  test(`Fuzzing: ${size} servers keep Figure 3's safety properties under random faults, membership changes and snapshots`, () => {
     let commits = 0;
     let leaders = 0;
     let answered = 0;

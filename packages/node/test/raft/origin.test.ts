@@ -28,7 +28,7 @@ function mint(all: Cluster, id: NodeId, origin: Origin): ChangeResult {
 const originAt = (all: Cluster, id: NodeId): string | null => all.view(id).origin?.id ?? null;
 
 // Rules: 38
-test("Origin: counts once it is committed, on every server, and there is one only", () => {
+test("Cluster origin id: takes effect on every server once committed, and can be set only once", () => {
   const all = cluster();
   assert.equal(mint(all, "n1", originOf("first")).kind, "accepted");
   assert.equal(originAt(all, "n1"), null, "it may still be lost");
@@ -42,13 +42,13 @@ test("Origin: counts once it is committed, on every server, and there is one onl
   assert.equal(mint(all, "n1", originOf("second")).kind, "refused");
 });
 
-test("Origin: not minted while a member is not known to read it", () => {
+test("Cluster origin id: can be set only by the leader, and only if every member is known to support it", () => {
   const all = cluster();
   assert.equal(mint(all, "n1", originOf("some", ["n1", "n2"])).kind, "refused");
   assert.equal(mint(all, "n2", originOf("any")).kind, "notLeader");
 });
 
-test("Origin: one that was not committed is forgotten with its entry, and another may follow", () => {
+test("Cluster origin id: an uncommitted id is discarded with its entry, and a new leader can set another", () => {
   const all = cluster();
   all.isolate("n1");
   assert.equal(mint(all, "n1", originOf("lost")).kind, "accepted");
@@ -67,7 +67,7 @@ test("Origin: one that was not committed is forgotten with its entry, and anothe
 });
 
 // Rules: 38
-test("Origin: a server that starts again knows it at once, by a later change in its log", () => {
+test("Cluster origin id: a restarted server treats the id as committed if its log has a later membership change", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   all.settle();
@@ -81,7 +81,7 @@ test("Origin: a server that starts again knows it at once, by a later change in 
 });
 
 // Rules: 38
-test("Origin: a change of members waits until the origin is committed, and keeps it (§6)", () => {
+test("Cluster origin id: membership changes are rejected until the id is committed, and then preserve it (§6)", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   const target = { voters: THREE, learners: ["n4"], staging: ["n4"] };

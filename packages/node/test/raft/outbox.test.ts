@@ -18,13 +18,13 @@ function kept(...envelopes: readonly DeferredEnvelope[]): DeferredEnvelope[] {
   return outbox.takeDeferred(Number.MAX_SAFE_INTEGER);
 }
 
-test("Acknowledgements: a later one of the same write replaces the one it covers (Raft §5.3)", () => {
+test("Outbox: acknowledgements that wait for the same disk write are coalesced into the latest (Raft §5.3)", () => {
   const earlier = acknowledgement({ matchIndex: 4, round: 1 });
   const later = acknowledgement({ prevLogIndex: 4, matchIndex: 6, round: 1 });
   assert.deepEqual(kept(earlier, later), [later]);
 });
 
-test("Acknowledgements: one that says more in any way stays (Raft §5.3, Diss. §6.4)", () => {
+test("Outbox: a queued reply is kept unless a later reply fully supersedes it (Raft §5.3, Diss. §6.4)", () => {
   const later = acknowledgement({ matchIndex: 4, round: 3 });
   const rejection = { success: false, matchIndex: 0, prevLogIndex: 9, conflictIndex: 5 };
   for (const earlier of [
@@ -39,7 +39,7 @@ test("Acknowledgements: one that says more in any way stays (Raft §5.3, Diss. �
   }
 });
 
-test("Waiting messages: repeated, they are one for each server and term, however long a disk takes", () => {
+test("Outbox: repeated replies to a server are coalesced, so a stalled disk does not grow the queue", () => {
   const refusal = { success: false, matchIndex: 0, prevLogIndex: 9, conflictIndex: 5 };
   const vote = (term: number): DeferredEnvelope => ({
     to: "n3",
@@ -55,7 +55,7 @@ test("Waiting messages: repeated, they are one for each server and term, however
   assert.deepEqual(kept(...waiting, other), [...waiting.slice(-2), other], "it has another hint");
 });
 
-test("Waiting messages: leave with their batch, not before, each once", () => {
+test("Outbox: a deferred message is released exactly once, with the disk batch that it waits for", () => {
   const outbox = new Outbox();
   const [first, second] = [
     acknowledgement({ matchIndex: 1 }),

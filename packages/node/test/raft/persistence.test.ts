@@ -19,7 +19,7 @@ function append(index: number, term: number, prevLogTerm: number) {
 }
 
 // Rules: 2, S7
-test("Vote: the answer waits for the write of this vote, not for an earlier one (Diss. §3.8)", () => {
+test("Vote: the reply waits for the disk write that contains the vote, not for an earlier write (Diss. §3.8)", () => {
   const server = new ServerUnderTest({ log: [1] });
   server.receive("n2", append(2, 1, 1));
   // The write of entry 2 is in flight; the vote is in the next.
@@ -46,7 +46,7 @@ test("Vote: the answer waits for the write of this vote, not for an earlier one 
   );
 });
 
-test("Vote: one in a term that is durable already is a write of its own (Raft §5.2, Figure 2)", () => {
+test("Vote: is persisted before the reply, even if the term is already durable (Raft §5.2, Figure 2)", () => {
   const server = new ServerUnderTest({ currentTerm: 3 });
   const output = server.receive("n2", requestVote("n2", 3));
   const message = { type: "RequestVoteReply", term: 3, voteGranted: true } as const;
@@ -59,7 +59,7 @@ test("Vote: one in a term that is durable already is a write of its own (Raft §
   );
 });
 
-test("Vote: while a write of entries is in flight, a vote that is durable is told again at once", () => {
+test("Vote: an already durable vote is repeated immediately, even while entries are being written", () => {
   const server = new ServerUnderTest({ log: [1], currentTerm: 2, votedFor: "n3" });
   server.receive("n3", { ...append(2, 2, 1), leaderId: "n3" });
   const { messages } = server.receive("n3", requestVote("n3", 2, [2, 2]));
@@ -69,7 +69,7 @@ test("Vote: while a write of entries is in flight, a vote that is durable is tol
   );
 });
 
-test("Group commit: what arrives while a write is in flight is one next write", () => {
+test("Group commit: entries that arrive during a disk write are batched into the next write", () => {
   const server = new ServerUnderTest({ log: [1] });
   server.receive("n2", append(2, 1, 1));
   for (const index of [3, 4, 5]) {
@@ -84,7 +84,7 @@ test("Group commit: what arrives while a write is in flight is one next write", 
 });
 
 // Rules: 20
-test("ABA: the end of a write does not vouch for entries that replaced its own (Raft §5.3)", () => {
+test("ABA problem: a completed write does not mark entries durable that were replaced in the meantime (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   // Entry 2 of term 1 is being written when the leader of term 2 replaces it …
   server.receive("n2", append(2, 1, 1));
@@ -103,7 +103,7 @@ test("ABA: the end of a write does not vouch for entries that replaced its own (
   assert.equal(server.core.view().durableIndex, 2);
 });
 
-test("Acknowledgement: of entries that are cut before any write held them never leaves (§5.3)", () => {
+test("Acknowledgement: entries that are truncated before being written are never acknowledged (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   server.receive("n2", append(2, 1, 1));
   // Entry 3 arrives while entry 2 is being written, and is replaced before it is written itself.
@@ -118,7 +118,7 @@ test("Acknowledgement: of entries that are cut before any write held them never 
   assert.deepEqual(acknowledged(), [["n3", 2, 3]]);
 });
 
-test("Truncation: what was durable above it counts no more (Raft §5.3)", () => {
+test("Truncation: lowers the durable index to the last entry that is kept (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1], currentTerm: 2 });
   assert.equal(server.core.view().durableIndex, 4);
   server.receive("n2", append(3, 2, 1));
@@ -127,7 +127,7 @@ test("Truncation: what was durable above it counts no more (Raft §5.3)", () => 
   assert.equal(server.core.view().durableIndex, 3);
 });
 
-test("Leader: an own entry that is cut while it is written counts for nobody (Raft §5.3)", () => {
+test("Leader: an entry that a new leader overwrites during its disk write is not marked durable (Raft §5.3)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.receive("n2", append(2, 2, 1));
@@ -137,7 +137,7 @@ test("Leader: an own entry that is cut while it is written counts for nobody (Ra
   assert.equal(server.core.view().role, "follower");
 });
 
-test("Writes: an end that was not asked for, or twice, is a bug and stops the server", () => {
+test("Disk writes: completing a write that is not in flight throws an InvariantError", () => {
   const idle = new ServerUnderTest();
   assert.throws(() => idle.core.persisted(1), InvariantError);
   const twice = new ServerUnderTest({ log: [1] });
@@ -146,7 +146,7 @@ test("Writes: an end that was not asked for, or twice, is a bug and stops the se
 });
 
 // Rules: 56
-test("Commit point: written with its entries, never ahead of them (Raft §5.3)", () => {
+test("Commit index: is persisted together with its entries, never ahead of them (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   const committed = { term: 1, prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 };
   assert.equal(server.receive("n2", appendEntries(committed)).persist, null);
@@ -155,7 +155,7 @@ test("Commit point: written with its entries, never ahead of them (Raft §5.3)",
   assert.deepEqual(persist, batchOf([2, null, 3], [entry(3, 1)]));
 });
 
-test("Commit point: soon written by itself where nothing else is, and once only", () => {
+test("Commit index: is persisted once on its own if no other write follows within an election timeout", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   const committed = { term: 1, prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 };
   server.receive("n2", appendEntries(committed));
@@ -167,7 +167,7 @@ test("Commit point: soon written by itself where nothing else is, and once only"
   assert.deepEqual(written, [[2, []]]);
 });
 
-test("Commit point: whoever stops in order writes it, and whatever else is not written yet", () => {
+test("Commit index: is persisted on a graceful shutdown", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   server.receive(
     "n2",
@@ -178,7 +178,7 @@ test("Commit point: whoever stops in order writes it, and whatever else is not w
   assert.equal(server.core.takeLastBatch(), null);
 });
 
-test("Restart: commits from the hint on are handed out again, in order (Raft §5.3)", () => {
+test("Restart: entries up to the stored commit index are applied again, in order (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2], commitIndex: 2 });
   assert.deepEqual(
     server.step(() => undefined),

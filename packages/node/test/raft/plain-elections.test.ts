@@ -18,7 +18,7 @@ function follower(start: Start = {}): ServerUnderTest {
   return server;
 }
 
-test("plain elections: only silence starts one, and its requests wait for the disk", () => {
+test("plain elections: only a timeout starts an election, and RequestVote is sent without a pre-vote", () => {
   const server = follower();
   server.step((core) => core.peerDown("n2"));
   assert.deepEqual(server.tick(TICKS.electionTicks - 1), outputOf({}));
@@ -30,7 +30,7 @@ test("plain elections: only silence starts one, and its requests wait for the di
   );
 });
 
-test("plain elections: a follower of a live leader judges a voter by its log (Raft §5.4.1)", () => {
+test("plain elections: a follower votes for an up-to-date candidate even while its leader is alive (Raft §5.4.1)", () => {
   for (const [last, votedFor] of [
     [0, null],
     [1, "n3"],
@@ -41,7 +41,7 @@ test("plain elections: a follower of a live leader judges a voter by its log (Ra
   }
 });
 
-test("plain elections: a removed server is ignored, and so is a voter during a lease", () => {
+test("plain elections: RequestVote is still ignored from a non-member or during a leader lease", () => {
   for (const [from, leaseReads] of [
     ["n9", false],
     ["n3", true],
@@ -51,14 +51,14 @@ test("plain elections: a removed server is ignored, and so is a voter during a l
   }
 });
 
-test("an early timeout starts the campaign that the timer would have started", () => {
+test("expireTimer() starts the same campaign as a natural election timeout", () => {
   for (const config of [PLAIN, {}]) {
     const early = follower({ config }).step((core) => assert.equal(core.expireTimer(), "expired"));
     assert.deepEqual(early, follower({ config }).tick(TICKS.electionTicks));
   }
 });
 
-test("an early timeout does nothing to a leader, a learner, or a voter during a lease", () => {
+test("expireTimer() has no effect on a leader, a learner, or a follower during a leader lease", () => {
   const servers = {
     isLeader: new ServerUnderTest().lead(),
     mayNotCampaign: follower({ voters: ["n2", "n3"], learners: ["n1"] }),

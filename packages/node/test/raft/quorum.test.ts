@@ -44,14 +44,14 @@ function naiveHasQuorum(configuration: Configuration, holders: ReadonlySet<NodeI
 }
 
 // Rules: 31, S32
-test("Majority: the smallest number of which two always overlap (Raft §5.2)", () => {
+test("majorityOf: returns the smallest size at which any two quorums overlap (Raft §5.2)", () => {
   for (let size = 1; size <= 9; size += 1) {
     assert.ok(2 * majorityOf(size) > size);
     assert.ok(2 * (majorityOf(size) - 1) <= size);
   }
 });
 
-test("Quorum: agrees with its definition, joint or not (Raft §5.2, §6)", () => {
+test("hasQuorum: matches a brute-force check for simple and joint configurations (Raft §5.2, §6)", () => {
   fc.assert(
     fc.property(configurations, fc.subarray(IDS), (configuration, holding) => {
       const holders = new Set(holding);
@@ -65,7 +65,7 @@ test("Quorum: agrees with its definition, joint or not (Raft §5.2, §6)", () =>
   );
 });
 
-test("Quorum reached: the highest number that a quorum has, found by trying all (Raft §5.3, §6)", () => {
+test("quorumReached: matches a brute-force search for the highest index on a quorum (Raft §5.3, §6)", () => {
   const reached = fc.array(fc.nat({ max: 12 }), { minLength: IDS.length, maxLength: IDS.length });
   fc.assert(
     fc.property(configurations, reached, (configuration, numbers) => {
@@ -81,7 +81,7 @@ test("Quorum reached: the highest number that a quorum has, found by trying all 
   );
 });
 
-test("Quorums of neighbouring joint configurations overlap (Raft §6)", () => {
+test("A joint quorum overlaps every quorum of the old and of the new configuration (Raft §6)", () => {
   fc.assert(
     fc.property(voters, voters, fc.subarray(IDS), (older, newer, holding) => {
       const joint = configurationOf({ voters: newer, votersOutgoing: older, learners: [] });
@@ -97,7 +97,7 @@ test("Quorums of neighbouring joint configurations overlap (Raft §6)", () => {
   );
 });
 
-test("Members: every voter and learner once, sorted", () => {
+test("allVoters and allMembers list each server of a joint configuration once, sorted", () => {
   const joint = configurationOf({
     voters: ["b", "c"],
     votersOutgoing: ["a", "b"],

@@ -7,7 +7,7 @@ import {
 } from "../harness/hand-driven/server-under-test.ts";
 
 // Rules: 46
-test("Forwarded read: an answer to the process before a restart answers no later read (Diss. §6.4)", () => {
+test("Forwarded read: a reply to a request from before a restart does not answer a new read (Diss. §6.4)", () => {
   // Two processes of one server, one after the other: all that they differ in is their dice.
   const [before, after] = [
     [0, 17],

@@ -28,7 +28,7 @@ function echo(server: ServerUnderTest, round: number) {
 }
 
 // Rules: 45
-test("ReadIndex: answered by a round of a majority that began after the read (Diss. §6.4)", () => {
+test("ReadIndex: a read is confirmed only by a majority's replies to heartbeats sent after the read (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ voters: FIVE }).lead();
   // This answer is of a heartbeat that was sent before: it confirms nothing.
   let requestId = 0;
@@ -54,7 +54,7 @@ test("ReadIndex: answered by a round of a majority that began after the read (Di
 });
 
 // Rules: 19
-test("ReadIndex: a refusal of a request of an earlier reign confirms nothing (Diss. §6.4)", () => {
+test("ReadIndex: the rejection of a heartbeat from an earlier term does not confirm a read (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const requestId = server.core.readIndex();
   assert.deepEqual(roundsOf(server.step(() => {})), [
@@ -72,7 +72,7 @@ test("ReadIndex: a refusal of a request of an earlier reign confirms nothing (Di
 });
 
 // Rules: 45
-test("ReadIndex: takes commitIndex before its round, not after (Diss. §6.4)", () => {
+test("ReadIndex: returns the commit index from before the heartbeat round, not after (Diss. §6.4)", () => {
   const server = new ServerUnderTest().lead();
   const requestId = server.core.readIndex();
   server.step((core) => core.propose(command("x")));
@@ -102,7 +102,7 @@ test("ReadIndex: waits until an entry of the leader's own term is committed (Dis
   assert.deepEqual(server.receive("n3", echo(server, 1)).readStates, [{ requestId, readIndex: 3 }]);
 });
 
-test("ReadIndex: the wait for the no-op ends after an election timeout, though the quorum is heard", () => {
+test("ReadIndex: reads are aborted if the leader's no-op is not committed within an election timeout", () => {
   const server = new ServerUnderTest();
   server.win();
   server.persist();
@@ -130,7 +130,7 @@ test("ReadIndex: the wait for the no-op ends after an election timeout, though t
   );
 });
 
-test("ReadIndex: reads that wait together share one round, later ones the next (Diss. §6.4)", () => {
+test("ReadIndex: concurrent reads share a heartbeat round, and later reads wait for the next round (Diss. §6.4)", () => {
   const server = new ServerUnderTest().lead();
   const ids: number[] = [];
   const first = server.step((core) => ids.push(core.readIndex(), core.readIndex()));
@@ -154,7 +154,7 @@ test("ReadIndex: reads that wait together share one round, later ones the next (
   assert.equal(new Set(ids).size, 3);
 });
 
-test("ReadIndex: a lost round is repeated by the heartbeat (Diss. §6.4)", () => {
+test("ReadIndex: the next heartbeat retries a confirmation round whose messages were lost (Diss. §6.4)", () => {
   const server = new ServerUnderTest().lead();
   const requestId = server.core.readIndex();
   server.step(() => undefined);
@@ -178,7 +178,7 @@ function afterFirstReads(): ServerUnderTest {
 const askedFor = (server: ServerUnderTest): string[] =>
   roundsOf(server.step((core) => core.readIndex())).map(([to]) => to);
 
-test("ReadIndex: a round that follows another goes to the quorum that was quickest", () => {
+test("ReadIndex: back-to-back heartbeat rounds go only to the quorum that replied fastest", () => {
   const server = afterFirstReads();
   server.receive("n2", echo(server, 1));
   assert.deepEqual(askedFor(server), ["n3", "n5"]);
@@ -186,7 +186,7 @@ test("ReadIndex: a round that follows another goes to the quorum that was quicke
   assert.equal(server.receive("n5", echo(server, 2)).readStates.length, 1);
 });
 
-test("ReadIndex: a round that still waits at the next tick goes to the others, who replace a silent one", () => {
+test("ReadIndex: a heartbeat round still unconfirmed at the next tick is sent to the remaining followers", () => {
   const server = afterFirstReads();
   askedFor(server);
   server.receive("n3", echo(server, 2));
@@ -198,7 +198,7 @@ test("ReadIndex: a round that still waits at the next tick goes to the others, w
   assert.deepEqual(askedFor(server), ["n3", "n4"]);
 });
 
-test("ReadIndex: entries that carry the round do not stand for it at the tick: their answers wait for a disk", () => {
+test("ReadIndex: an unconfirmed round is retried with heartbeats, even to followers that were just sent entries", () => {
   const server = afterFirstReads();
   for (const from of ["n2", "n4"]) server.receive(from, echo(server, 1));
   askedFor(server);
@@ -209,7 +209,7 @@ test("ReadIndex: entries that carry the round do not stand for it at the tick: t
   ]);
 });
 
-test("ReadIndex: a follower that reads gets the round too, where it has not heard of the newest commit", () => {
+test("ReadIndex: a follower that forwards a read also gets the heartbeat if its commit index is behind", () => {
   const server = afterFirstReads();
   // Only the first commit of a tick is announced to all followers.
   for (const text of ["x", "y"]) {
@@ -225,13 +225,13 @@ test("ReadIndex: a follower that reads gets the round too, where it has not hear
   );
 });
 
-test("ReadIndex: after a tick without reads, a round goes to everybody again", () => {
+test("ReadIndex: after a tick without reads, the next heartbeat round goes to all followers", () => {
   const server = afterFirstReads();
   server.tick(1);
   assert.deepEqual(askedFor(server), ["n2", "n3", "n4", "n5"]);
 });
 
-test("ReadIndex: a round needs a majority of each half while joint (Raft §6)", () => {
+test("ReadIndex: in joint consensus, a read needs a majority of both configurations (Raft §6)", () => {
   const server = leadJoint();
   const requestId = server.core.readIndex();
   server.step(() => undefined);
@@ -240,13 +240,13 @@ test("ReadIndex: a round needs a majority of each half while joint (Raft §6)", 
   assert.deepEqual(server.receive("n5", echo(server, 1)).readStates, [{ requestId, readIndex: 1 }]);
 });
 
-test("ReadIndex: a learner's echo confirms nothing (Diss. §6.4)", () => {
+test("ReadIndex: a learner's heartbeat reply does not confirm a read (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ learners: ["n4"] }).lead();
   server.step((core) => core.readIndex());
   assert.deepEqual(server.receive("n4", echo(server, 1)).readStates, []);
 });
 
-test("ReadIndex: a single voter answers at once, after its own no-op (Diss. §6.4)", () => {
+test("ReadIndex: a single-node cluster answers as soon as its no-op is committed (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ voters: ["n1"] });
   server.win();
   const requestId = server.core.readIndex();
@@ -256,7 +256,7 @@ test("ReadIndex: a single voter answers at once, after its own no-op (Diss. §6.
 });
 
 // Rules: 46
-test("ReadIndex: a leader that is replaced aborts its reads, in flight and waiting (Diss. §6.4)", () => {
+test("ReadIndex: a deposed leader aborts both in-flight and queued reads (Diss. §6.4)", () => {
   const server = new ServerUnderTest().lead();
   const first = server.core.readIndex();
   server.step(() => undefined);
@@ -271,7 +271,7 @@ test("ReadIndex: a leader that is replaced aborts its reads, in flight and waiti
 });
 
 // Rules: S28
-test("ReadIndex: an old leader on the wrong side of a partition answers none (Diss. §6.4)", () => {
+test("ReadIndex: a stale leader in a minority partition answers no reads (Diss. §6.4)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [], n4: [], n5: [] } });
   cluster.elect("n1");
   cluster.settle();
@@ -289,7 +289,7 @@ test("ReadIndex: an old leader on the wrong side of a partition answers none (Di
   assert.equal(read.isAborted, true);
 });
 
-test("Forwarded read: a follower asks its leader, and passes the index on (Diss. §6.4)", () => {
+test("Forwarded read: a follower obtains the read index from its leader (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const requestId = server.core.readIndex();
@@ -307,7 +307,7 @@ test("Forwarded read: a follower asks its leader, and passes the index on (Diss.
   assert.deepEqual(server.receive("n2", reply), outputOf({}), "a duplicate");
 });
 
-test("Forwarded read: the leader confirms it by a round and tells only the asker (Diss. §6.4)", () => {
+test("Forwarded read: the leader replies to the requesting follower after a heartbeat round (Diss. §6.4)", () => {
   const server = new ServerUnderTest().lead();
   server.receive("n3", { type: "ReadIndex", term: 1, requestId: 42 });
   const message = { type: "ReadIndexReply", term: 1, requestId: 42, readIndex: 1 } as const;
@@ -317,7 +317,7 @@ test("Forwarded read: the leader confirms it by a round and tells only the asker
   );
 });
 
-test("Forwarded read: refused by a server that does not lead, then aborted (Diss. §6.4)", () => {
+test("Forwarded read: a non-leader rejects the request, and the follower aborts the read (Diss. §6.4)", () => {
   const asked = new ServerUnderTest({ id: "n2", currentTerm: 1 });
   const refusal = asked.receive("n1", { type: "ReadIndex", term: 1, requestId: 5 });
   const message = { type: "ReadIndexReply", term: 1, requestId: 5, readIndex: null } as const;
@@ -358,7 +358,7 @@ test("Forwarded read: aborted on a new term, on a campaign, and after three elec
   assert.equal(lost.server.core.view().leaderId, "n2");
 });
 
-test("ReadIndex: aborted at once where no leader is known (Diss. §6.4)", () => {
+test("ReadIndex: a read is aborted immediately if no leader is known (Diss. §6.4)", () => {
   const server = new ServerUnderTest();
   const requestId = server.core.readIndex();
   assert.deepEqual(
@@ -367,7 +367,7 @@ test("ReadIndex: aborted at once where no leader is known (Diss. §6.4)", () => 
   );
 });
 
-test("ReadIndex: an append carries the round too: reads need no message of their own", () => {
+test("ReadIndex: the confirmation round piggybacks on AppendEntries with new entries", () => {
   const server = new ServerUnderTest().lead();
   const output = server.step((core) => {
     core.readIndex();

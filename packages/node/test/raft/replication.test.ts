@@ -32,7 +32,7 @@ function peer(server: ServerUnderTest, id: NodeId): unknown {
   return { matchIndex, nextIndex, state, inFlightMessages };
 }
 
-test("Pipelining: the next entries leave before the last are acknowledged (Diss. §10.2.2)", () => {
+test("Pipelining: the leader sends new entries before earlier entries are acknowledged (Diss. §10.2.2)", () => {
   const server = new ServerUnderTest().lead();
   const requests = proposeApart(server, 3);
   assert.deepEqual(
@@ -45,7 +45,7 @@ test("Pipelining: the next entries leave before the last are acknowledged (Diss.
   );
 });
 
-test("Batching: what is proposed in one group leaves in one message (Diss. §10.2.2)", () => {
+test("Batching: entries proposed in the same step are sent in one AppendEntries (Diss. §10.2.2)", () => {
   const server = new ServerUnderTest().lead();
   const output = server.step((core) => {
     for (const text of ["a", "b", "c"]) core.propose(command(text));
@@ -56,7 +56,7 @@ test("Batching: what is proposed in one group leaves in one message (Diss. §10.
   );
 });
 
-test("Batching: one message holds a bounded number of bytes, and always one entry", () => {
+test("Batching: an AppendEntries is limited in bytes, but always fits at least one entry", () => {
   const server = new ServerUnderTest({ config: { appendEntriesMaxBytes: 100 } }).lead();
   const output = server.step((core) => {
     for (const size of [4096, 1, 1, 1, 1]) core.propose(new Uint8Array(size));
@@ -66,7 +66,7 @@ test("Batching: one message holds a bounded number of bytes, and always one entr
 });
 
 // Rules: 24
-test("Window: bounded by messages, then by bytes; one message always fits (Diss. §10.2.2)", () => {
+test("In-flight window: is limited in messages and in bytes, but always admits one message (Diss. §10.2.2)", () => {
   const byMessages = new ServerUnderTest({ config: { inFlightMaxMessages: 3 } }).lead();
   assert.equal(proposeApart(byMessages, 10).length, 3);
 
@@ -83,7 +83,7 @@ test("Window: bounded by messages, then by bytes; one message always fits (Diss.
   );
 });
 
-test("Window: an acknowledgement makes room, a cumulative one for several (Diss. §10.2.2)", () => {
+test("In-flight window: a cumulative acknowledgement frees space, and queued entries are sent (Diss. §10.2.2)", () => {
   const server = new ServerUnderTest({ config: { inFlightMaxMessages: 3 } }).lead();
   proposeApart(server, 10);
   const output = server.receive("n2", appendReply({ term: 1, prevLogIndex: 2, matchIndex: 3 }));
@@ -96,7 +96,7 @@ test("Window: an acknowledgement makes room, a cumulative one for several (Diss.
 });
 
 // Rules: 23
-test("Full window: the heartbeat still shows that its messages were lost (Diss. §10.2.2)", () => {
+test("In-flight window: when the window is full, a rejected heartbeat triggers retransmission (Diss. §10.2.2)", () => {
   const server = new ServerUnderTest({ config: { inFlightMaxMessages: 2 } }).lead();
   proposeApart(server, 5);
   const [heartbeat] = sentTo("n2", server.tick(TICKS.heartbeatTicks));
@@ -109,7 +109,7 @@ test("Full window: the heartbeat still shows that its messages were lost (Diss. 
 });
 
 // Rules: 23
-test("Full window: a follower whose messages were all lost catches up by heartbeats alone", () => {
+test("In-flight window: a follower catches up without new writes after a full window of messages was lost", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.settle();
@@ -125,7 +125,7 @@ test("Full window: a follower whose messages were all lost catches up by heartbe
 });
 
 // Rules: 22
-test("Probe: after a rejection one message at a time, until it is answered (Raft §5.3)", () => {
+test("Probe: after a rejection, the leader sends one AppendEntries at a time until the logs match (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1], config: { appendEntriesMaxBytes: 40 } });
   server.win();
   const rejection = { term: 2, success: false, prevLogIndex: 4, conflictIndex: 2 };
@@ -142,7 +142,7 @@ test("Probe: after a rejection one message at a time, until it is answered (Raft
   );
 });
 
-test("Probe: a lost one is sent again after the answer to a heartbeat, which has none (Raft §5.3)", () => {
+test("Probe: a lost probe is resent once the follower answers a heartbeat (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   const first = sentTo("n2", server.win());
   assert.deepEqual(
@@ -159,7 +159,7 @@ test("Probe: a lost one is sent again after the answer to a heartbeat, which has
 });
 
 // Rules: 23
-test("Lost connection: the leader probes from behind what is known to match", () => {
+test("Lost connection: the leader resends entries from matchIndex + 1", () => {
   const server = new ServerUnderTest().lead();
   proposeApart(server, 4);
   assert.deepEqual(peer(server, "n2"), {
@@ -176,7 +176,7 @@ test("Lost connection: the leader probes from behind what is known to match", ()
 });
 
 // Rules: 19
-test("Stale answers: one of an earlier term changes nothing (Raft §5.1)", () => {
+test("Stale replies: an AppendEntries reply from an earlier term is ignored (Raft §5.1)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   proposeApart(server, 2);
   const before = server.core.view();
@@ -187,7 +187,7 @@ test("Stale answers: one of an earlier term changes nothing (Raft §5.1)", () =>
 });
 
 // Rules: 19
-test("Stale answers: an older success lowers neither matchIndex nor nextIndex (Raft §5.3)", () => {
+test("Stale replies: a delayed success lowers neither matchIndex nor nextIndex (Raft §5.3)", () => {
   const server = new ServerUnderTest().lead();
   proposeApart(server, 3);
   server.receive("n2", appendReply({ term: 1, prevLogIndex: 3, matchIndex: 4 }));
@@ -198,7 +198,7 @@ test("Stale answers: an older success lowers neither matchIndex nor nextIndex (R
 });
 
 // Rules: 19
-test("Stale answers: a rejection of what has matched since is ignored (Raft §5.3)", () => {
+test("Stale replies: a delayed rejection below matchIndex is ignored (Raft §5.3)", () => {
   const server = new ServerUnderTest().lead();
   proposeApart(server, 3);
   server.receive("n2", appendReply({ term: 1, prevLogIndex: 3, matchIndex: 4 }));
@@ -208,7 +208,7 @@ test("Stale answers: a rejection of what has matched since is ignored (Raft §5.
   assert.deepEqual(peer(server, "n2"), before);
 });
 
-test("Stale answers: a repeated rejection does not move the probe again (Raft §5.3)", () => {
+test("Stale replies: a duplicate rejection does not lower nextIndex again (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1] });
   server.win();
   const rejection = appendReply({ term: 2, success: false, prevLogIndex: 4, conflictIndex: 3 });
@@ -218,7 +218,7 @@ test("Stale answers: a repeated rejection does not move the probe again (Raft §
   assert.deepEqual(peer(server, "n2"), before);
 });
 
-test("Rejection: its hint never leads below what is known to match (Raft §5.3)", () => {
+test("Rejection: a conflict hint never lowers nextIndex below matchIndex + 1 (Raft §5.3)", () => {
   const server = new ServerUnderTest().lead();
   proposeApart(server, 4);
   server.receive("n2", appendReply({ term: 1, prevLogIndex: 2, matchIndex: 3 }));
@@ -227,7 +227,7 @@ test("Rejection: its hint never leads below what is known to match (Raft §5.3)"
   assert.deepEqual([probe?.prevLogIndex, probe?.entries.length], [3, 2]);
 });
 
-test("Impossible answers: beyond the log or the round, or of a stranger, they are ignored", () => {
+test("Invalid replies: a reply from a non-member, or for an index or round that was never sent, is ignored", () => {
   const server = new ServerUnderTest().lead();
   const before = server.core.view();
   server.receive("n2", appendReply({ term: 1, prevLogIndex: 1, matchIndex: 99 }));

@@ -22,14 +22,14 @@ function damaged(): ServerUnderTest {
   });
 }
 
-test("Vote floor: a damaged log starts, what is left of it counts as committed at most (Raft §5.4.1)", () => {
+test("Damaged log: the server starts, with its commit index capped at the last intact entry (Raft §5.4.1)", () => {
   const { commitIndex, voteFloor, lastLogIndex } = damaged().core.view();
   assert.deepEqual([commitIndex, lastLogIndex], [2, 2]);
   assert.deepEqual(voteFloor, { index: 5, term: 3 });
 });
 
 // Rules: 58
-test("Vote floor: votes only for logs as up to date as the one that was damaged (Raft §5.4.1)", () => {
+test("Damaged log: the server votes only for logs as up to date as its own was before the damage (Raft §5.4.1)", () => {
   const server = damaged();
   for (const last of [
     [2, 1],
@@ -45,7 +45,7 @@ test("Vote floor: votes only for logs as up to date as the one that was damaged 
   assert.equal(server.core.view().votedFor, "n2");
 });
 
-test("Vote floor: no campaign, whoever asks for it", () => {
+test("Damaged log: the server never campaigns, even on TimeoutNow", () => {
   const server = damaged();
   server.tick(5 * TICKS.electionTicks);
   assert.equal(server.core.view().role, "follower");
@@ -57,7 +57,7 @@ test("Vote floor: no campaign, whoever asks for it", () => {
   assert.equal(server.core.view().currentTerm, 3);
 });
 
-test("Vote floor: lifted when the log is as up to date again, in the batch of the entries that make it so", () => {
+test("Damaged log: the voting restriction is lifted in the same disk write that restores the lost entries", () => {
   const server = damaged();
   const first = server.receive("n2", appendAfter(3, [2, 1], [entry(3, 3), entry(4, 3)]));
   assert.equal(first.persist?.clearsVoteFloor, undefined);
@@ -72,13 +72,13 @@ test("Vote floor: lifted when the log is as up to date again, in the batch of th
   assert.equal(third.persist?.clearsVoteFloor, undefined, "it is forgotten once");
 });
 
-test("Vote floor: an entry of a later term lifts it: its leader has all that was committed", () => {
+test("Damaged log: an entry from a later term lifts the voting restriction", () => {
   const server = damaged();
   server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   assert.equal(server.core.view().voteFloor, null);
 });
 
-test("Vote floor: a vote after it was lifted waits for the batch that holds the entries", () => {
+test("Damaged log: a vote granted after the repair waits until the repairing entries are durable", () => {
   const server = damaged();
   server.receive("n2", requestVote("n2", 4, [5, 3]));
   // That vote is being written.
@@ -96,7 +96,7 @@ test("Vote floor: a vote after it was lifted waits for the batch that holds the 
   assert.equal(output.persist?.hardState?.votedFor, "n3");
 });
 
-test("Vote floor: a snapshot lifts it if it reaches that far", () => {
+test("Damaged log: a snapshot lifts the voting restriction only if it covers the lost entries", () => {
   for (const [lastIncludedIndex, isLifted] of [
     [4, false],
     [5, true],
@@ -111,7 +111,7 @@ test("Vote floor: a snapshot lifts it if it reaches that far", () => {
   }
 });
 
-test("Vote floor: once lifted the server campaigns like any other", () => {
+test("Damaged log: the server can win an election once its log is repaired", () => {
   const server = damaged();
   server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   server.persistAll();

@@ -78,7 +78,7 @@ async function loseHalf(t: TestContext, size: number) {
 }
 
 for (const size of IS_LONG ? [2, 4] : [2]) {
-  test(`recovery: ${size / 2} of ${size} daemons are killed after every step, and keep the uncommitted tail`, async (t) => {
+  test(`recovery: keeps the uncommitted log tail with ${size / 2} of ${size} daemons left and killed after every step`, async (t) => {
     const { client, steps, options } = await loseHalf(t, size);
     const { leader } = await applyRecovery(options);
     assert.equal(leader.members.length, size / 2);
@@ -93,7 +93,7 @@ for (const size of IS_LONG ? [2, 4] : [2]) {
 }
 
 test(
-  "recovery: a daemon that is killed after every step of a cancellation rejoins its old lineage",
+  "recovery: a daemon that is killed after every step of cancelling a recovery rejoins its old cluster",
   { skip: !IS_LONG },
   async (t) => {
     const { nodes, client, steps, options } = await loseHalf(t, 2);

@@ -114,7 +114,7 @@ test("recovery: a secure embedded node keeps its application and users, through 
   assert.equal((await applyRecovery(options)).copy, null);
 });
 
-test("recovery: a sealed node keeps requiring TLS across a restart, and tolerates foreign files", async (t) => {
+test("recovery: a node restarted mid-recovery still requires TLS, and tolerates unrelated files in its directory", async (t) => {
   const folder = temporaryFolder(t);
   const credentials = join(folder, "cluster.key");
   writeFileSync(credentials, serializeClusterKey(await createClusterKey("quorate")), {

@@ -53,40 +53,49 @@ function during(step: string, fault: () => unknown): Options {
   return { onProgress: (progress) => void (progress.step === step && fault()) };
 }
 
-recoveryTest("a mistyped plan or list of lost members seals nothing", async ({ apply, host }) => {
-  await assert.rejects(apply({ planId: "0" }), { code: "moved", message: /is not the plan/u });
-  await assert.rejects(apply({ lost: [] }), { code: "moved", why: ["they are: n2"] });
-  assert.equal(host(1).volume.kept, null);
-});
+recoveryTest(
+  "a wrong plan id or list of lost members is rejected before any node is changed",
+  async ({ apply, host }) => {
+    await assert.rejects(apply({ planId: "0" }), { code: "moved", message: /is not the plan/u });
+    await assert.rejects(apply({ lost: [] }), { code: "moved", why: ["they are: n2"] });
+    assert.equal(host(1).volume.kept, null);
+  },
+);
 
-recoveryTest("a blank node counts as lost", async ({ target, host, sleep }) => {
-  host(2).swapDisk();
-  host(2).start();
-  await sleep(100);
-  assert.match((await planRecovery(target)).lost[0]?.why ?? "", /has no data/u);
-});
+recoveryTest(
+  "a node with an empty data directory counts as lost",
+  async ({ target, host, sleep }) => {
+    host(2).swapDisk();
+    host(2).start();
+    await sleep(100);
+    assert.match((await planRecovery(target)).lost[0]?.why ?? "", /has no data/u);
+  },
+);
 
-recoveryTest("a node of an older release does not count as lost", async ({ target }) => {
-  const dial: typeof target.dialer.dial = (options) => {
-    const dialing = target.dialer.dial(options);
-    dialing.connected.then(
-      ({ remoteHello }) => Object.assign(remoteHello, { capabilities: [] }),
-      () => null,
-    );
-    return dialing;
-  };
-  await assert.rejects(planRecovery({ ...target, dialer: { dial } }), {
-    code: "mismatch",
-    message: /cannot take part/u,
-  });
-});
+recoveryTest(
+  "planning fails on a node of an older release, instead of counting that node as lost",
+  async ({ target }) => {
+    const dial: typeof target.dialer.dial = (options) => {
+      const dialing = target.dialer.dial(options);
+      dialing.connected.then(
+        ({ remoteHello }) => Object.assign(remoteHello, { capabilities: [] }),
+        () => null,
+      );
+      return dialing;
+    };
+    await assert.rejects(planRecovery({ ...target, dialer: { dial } }), {
+      code: "mismatch",
+      message: /cannot take part/u,
+    });
+  },
+);
 
 for (const [step, message] of [
   ["sealing", /n2 has not confirmed/u],
   ["verifying", /not every node is reachable/u],
 ] as const) {
   recoveryTest(
-    `it does not go on without a survivor that died while ${step}`,
+    `a survivor that crashes in the ${step} step blocks the recovery until it restarts`,
     async ({ apply, host }) => {
       await assert.rejects(apply(during(step, () => host(2).crash())), {
         code: "unreachable",
@@ -100,11 +109,14 @@ for (const [step, message] of [
   );
 }
 
-recoveryTest("a survivor that refuses the caller midway ends it", async ({ apply, target }) => {
-  const hello = { ...target.hello };
-  const fault = during("verifying", () => (hello.clusterId = "other"));
-  await assert.rejects(apply({ hello, ...fault }), { code: "denied" });
-});
+recoveryTest(
+  "fails with `denied` if a survivor rejects the caller's handshake midway",
+  async ({ apply, target }) => {
+    const hello = { ...target.hello };
+    const fault = during("verifying", () => (hello.clusterId = "other"));
+    await assert.rejects(apply({ hello, ...fault }), { code: "denied" });
+  },
+);
 
 const DISK_FAULTS: readonly (readonly [string, Partial<KeptData>, object])[] = [
   ["hangs", { read: () => new Promise(() => undefined) }, { why: ["it has made no progress"] }],
@@ -127,7 +139,7 @@ const DISK_FAULTS: readonly (readonly [string, Partial<KeptData>, object])[] = [
 
 for (const [what, fault, error] of DISK_FAULTS) {
   recoveryTest(
-    `it can still be cancelled if the source's disk ${what}`,
+    `can still be cancelled if the source node's disk ${what}`,
     async ({ apply, seal, target }) => {
       Object.assign(await seal(), fault);
       await assert.rejects(apply(), error);
@@ -136,15 +148,18 @@ for (const [what, fault, error] of DISK_FAULTS) {
   );
 }
 
-recoveryTest("a cancellation that no survivor confirms fails", async ({ site, seal, target }) => {
-  await seal();
-  site.onWritten = (host) => host.crash();
-  await assert.rejects(cancelRecovery(target), /is not a member again yet/u);
-  await assert.rejects(cancelRecovery(target), /no node .* is reachable/u);
-});
+recoveryTest(
+  "cancelling fails if no survivor confirms the cancellation",
+  async ({ site, seal, target }) => {
+    await seal();
+    site.onWritten = (host) => host.crash();
+    await assert.rejects(cancelRecovery(target), /is not a member again yet/u);
+    await assert.rejects(cancelRecovery(target), /no node .* is reachable/u);
+  },
+);
 
 recoveryTest(
-  "a sealed node keeps its plan unless another fits and is stored",
+  "a node locked to a plan rejects a new plan that does not match the node or cannot be stored",
   async ({ seal, plan, target, host }) => {
     const kept = await seal();
     kept.reseal = () => {
@@ -163,7 +178,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "a node that was just unsealed takes no further step",
+  "a node that has just accepted a cancellation rejects further recovery requests",
   async ({ seal, plan, target, host }) => {
     await seal();
     assert.match(
@@ -174,7 +189,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "a node that has promised to found cannot be unsealed",
+  "a node that is already reserved for the new cluster rejects a cancellation",
   async ({ apply, target, host }) => {
     await assert.rejects(
       apply(during("founding", () => assert.fail("interrupted"))),

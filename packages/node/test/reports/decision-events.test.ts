@@ -79,7 +79,7 @@ function follower(start: Start = {}): Scene {
   return scene;
 }
 
-test("events: an election names the leader's silence, and the votes that decided it", () => {
+test("events: an election reports how long the leader was silent, and which votes won it", () => {
   const scene = follower();
   scene.clock.pass(287);
   scene.receive("n3", appendEntries({ term: 6, leaderId: "n3" }));
@@ -99,7 +99,7 @@ test("events: an election names the leader's silence, and the votes that decided
   ]);
 });
 
-test("events: a leader's exit is the reason for a campaign only if the core acted on it", () => {
+test("events: a campaign is attributed to the leader's exit only if that exit triggered the campaign", () => {
   const textsWith = (plainElections: boolean): string[] => {
     const scene = follower({ config: { plainElections } });
     for (const refused of [false, true]) scene.source.onPeerDown("n2", refused);
@@ -116,7 +116,7 @@ test("events: a leader's exit is the reason for a campaign only if the core acte
   assert.match(textsWith(true)[2] ?? "", /term 8: heard nothing from n2 for 300 ms/u);
 });
 
-test("events: each plain candidacy says why it began and ended", () => {
+test("events: with plain elections, each campaign reports why it started and ended", () => {
   const scene = follower({ config: { plainElections: true } });
   scene.core.expireTimer();
   scene.timeOut();
@@ -128,7 +128,7 @@ test("events: each plain candidacy says why it began and ended", () => {
   ]);
 });
 
-test("events: a resumed leader does not blame the log of the winner", () => {
+test("events: a deposed leader does not wrongly report the winner's log as the reason for denying a vote", () => {
   const scene = leader();
   scene.receive("n2", preVote("n2", 2, [1, 1]));
   scene.receive("n2", requestVote("n2", 2, [1, 1]));
@@ -140,7 +140,7 @@ test("events: a resumed leader does not blame the log of the winner", () => {
   ]);
 });
 
-test("events: a refusal names the rule that decided it (§5.2, §5.4.1)", () => {
+test("events: a denied vote reports the reason for the denial (§5.2, §5.4.1)", () => {
   const scene = follower({ voteFloor: { index: 5, term: 7 } });
   for (const last of [2, 4]) scene.receive("n3", requestVote("n3", 7, [last, 7]));
   scene.receive("n3", requestVote("n3", 6));
@@ -156,7 +156,7 @@ test("events: a refusal names the rule that decided it (§5.2, §5.4.1)", () => 
   ]);
 });
 
-test("events: a later term does not replace the reason for which a leader stepped down", () => {
+test("events: a step-down reports its original reason, even if a higher term arrives in the same step", () => {
   const [silent, withdrawn] = [leader(), leader()];
   silent.timeOut();
   withdrawn.core.withdraw();
@@ -176,7 +176,7 @@ test("events: a truncation names the leader that caused it (§5.3)", () => {
   ]);
 });
 
-test("events: leadership is transferred only if the target ends the term (Diss. §3.10)", () => {
+test("events: a leadership transfer is reported as successful only if the target starts the next term (Diss. §3.10)", () => {
   const endOf = (act: (scene: Scene) => void) => {
     const scene = leader();
     scene.core.transferLeadership("n2");
@@ -202,7 +202,7 @@ test("events: leadership is transferred only if the target ends the term (Diss. 
   assert.deepEqual(aborted, ["warning", "aborted the leadership transfer to n2", false]);
 });
 
-test("events: generated inputs give the same events in one step as in a step each", () => {
+test("events: random inputs produce the same events whether processed in one batch or one at a time", () => {
   const eventsOf = (seed: number, isStepwise: boolean): EventDraft[] => {
     const random = new SeededRandom(`events ${seed}`);
     const scene = follower({ config: { plainElections: seed % 2 === 0 } });

@@ -43,7 +43,7 @@ class Scene {
   }
 }
 
-test("events: commits are told at once, then folded for a second", () => {
+test("events: the first commit is reported immediately, and later commits are merged into one event per second", () => {
   const scene = new Scene();
   scene.step({ commitIndex: 1041 });
   assert.deepEqual(scene.texts(), ["committed: committed 1041"]);
@@ -56,7 +56,7 @@ test("events: commits are told at once, then folded for a second", () => {
   assert.deepEqual(scene.texts(), ["committed: committed 1042–1045 (4 entries)"]);
 });
 
-test("events: a slow disk is told, at most once a second", () => {
+test("events: slow disk writes are reported at most once a second", () => {
   const scene = new Scene();
   const batch = { sequence: 1, hardState: null, entries: [] };
   for (const durationMs of [100, 340, 350]) scene.source.onPersisted(batch, durationMs);
@@ -68,7 +68,7 @@ test("events: a slow disk is told, at most once a second", () => {
   ]);
 });
 
-test("events: members are told with their entry, and who was promoted (§6)", () => {
+test("events: a membership change reports its log index and any promoted learner (§6)", () => {
   const scene = new Scene();
   const { voters } = FOLLOWER.configuration;
   const learning = configurationOf({ voters, learners: ["n4"], staging: ["n4"] });

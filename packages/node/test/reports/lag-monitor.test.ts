@@ -34,7 +34,7 @@ function everyStep(fromMs: number, toMs: number): number[] {
   return Array.from({ length: (toMs - fromMs) / STEP_MS + 1 }, (_, at) => fromMs + at * STEP_MS);
 }
 
-test("lag: a follower that is always many entries but only a moment behind keeps up", () => {
+test("lag: a follower that is many entries but only 300 ms behind is not lagging", () => {
   const busy = (nowMs: number): Moment => ({
     commitIndex: 100 * (nowMs + 300),
     matchIndex: 100 * nowMs,
@@ -42,7 +42,7 @@ test("lag: a follower that is always many entries but only a moment behind keeps
   assert.deepEqual(laggingTimes(30_000, busy), []);
 });
 
-test("lag: one missing entry counts after a second, although heartbeats pass, and until it is stored", () => {
+test("lag: a follower that lacks one committed entry for a second is lagging until it stores the entry", () => {
   const times = laggingTimes(30_000, (nowMs) => ({
     commitIndex: nowMs < 15_000 ? 5 : 6,
     matchIndex: nowMs < 20_000 ? 5 : 6,
@@ -50,17 +50,17 @@ test("lag: one missing entry counts after a second, although heartbeats pass, an
   assert.deepEqual(times, everyStep(16_100, 19_900));
 });
 
-test("lag: a follower that advances but stays seconds behind is lagging without a gap", () => {
+test("lag: a follower that advances but stays seconds behind is continuously reported as lagging", () => {
   const times = laggingTimes(20_000, (nowMs) => ({ commitIndex: nowMs + 3000, matchIndex: nowMs }));
   assert.deepEqual(times, everyStep(1100, 20_000));
 });
 
-test("lag: an entry that no majority has stored counts after ten seconds", () => {
+test("lag: a follower that lacks an uncommitted entry is lagging after ten seconds", () => {
   const times = laggingTimes(11_000, () => ({ commitIndex: 5, lastLogIndex: 6, matchIndex: 5 }));
   assert.deepEqual(times, everyStep(10_100, 11_000));
 });
 
-test("lag: a silent follower of an idle leader is lagging, and so is one that needs a snapshot", () => {
+test("lag: a follower is lagging if it is unresponsive or needs a snapshot, even without writes", () => {
   const silent = (nowMs: number): Moment => ({
     commitIndex: 5,
     matchIndex: 5,

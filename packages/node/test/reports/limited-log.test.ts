@@ -12,7 +12,7 @@ function setUp() {
   return { clock, lines, log: limitedLog(logger, clock) };
 }
 
-test("a flood of one line is cut off, hides no other, and is counted in its next line", () => {
+test("log rate limit: a repeated message is suppressed and counted, without suppressing other messages", () => {
   const { clock, lines, log } = setUp();
   for (let at = 0; at < 10_000; at++) log.info({ at }, `closed a connection: number ${at}`);
   log.info("stopped");
@@ -25,13 +25,13 @@ test("a flood of one line is cut off, hides no other, and is counted in its next
   );
 });
 
-test("lines that all begin differently are limited too", () => {
+test("log rate limit: a flood of distinct messages is limited too", () => {
   const { lines, log } = setUp();
   for (let at = 0; at < 10_000; at++) log.warn({}, `client ${at} failed`);
   assert.equal(lines.length, 256 + 300);
 });
 
-test("every change of access is written", () => {
+test("log rate limit: changes of users and roles are never suppressed", () => {
   const { lines, log } = setUp();
   for (let at = 0; at < 1000; at++) log.info({ event: "accessChanged" }, "changed access");
   assert.equal(lines.length, 1000);

@@ -13,7 +13,7 @@ function linesIn(path: string): string[] {
   return fs.readFileSync(path, "utf8").split("\n").slice(0, -1);
 }
 
-test("LogFile: a part that is full is put aside whole, and the next begins with how the node started", (t) => {
+test("LogFile: a full file is rotated without losing lines, and the new file repeats the startup line", (t) => {
   const path = join(temporaryFolder(t), "n1.log");
   const file = new LogFile({ path, maxBytes: 1000 });
   file.write(FIRST);
@@ -28,7 +28,7 @@ test("LogFile: a part that is full is put aside whole, and the next begins with 
   assert.ok(fs.statSync(`${path}.1`).size < 1000 + 20);
 });
 
-test("LogFile: a part that a crash left both aside and in the log is there once after the next start", (t) => {
+test("LogFile: a crash during rotation leaves no duplicate lines after the next start", (t) => {
   const path = join(temporaryFolder(t), "n1.log");
   fs.writeFileSync(path, "one\ntwo\n");
   fs.copyFileSync(path, `${path}.1`);
@@ -42,7 +42,7 @@ test("LogFile: a part that a crash left both aside and in the log is there once 
   assert.deepEqual(linesIn(`${path}.1`), ["zero"], "an older part stays");
 });
 
-test("LogFile: opened anew after it was moved, it loses no line", (t) => {
+test("LogFile: reopening after the file was renamed loses no line", (t) => {
   const path = join(temporaryFolder(t), "n1.log");
   const file = new LogFile({ path, maxBytes: null });
   file.write("one\n");
@@ -53,7 +53,7 @@ test("LogFile: opened anew after it was moved, it loses no line", (t) => {
   assert.deepEqual([linesIn(`${path}.moved`), linesIn(path)], [["one", "two"], ["three"]]);
 });
 
-test("LogFile: a part that somebody else has put aside is never replaced by the empty file in its place", (t) => {
+test("LogFile: a file rotated by an external tool is not overwritten by the built-in rotation", (t) => {
   const path = join(temporaryFolder(t), "n1.log");
   const file = new LogFile({ path, maxBytes: 1000 });
   const written = Array.from({ length: 100 }, (_, at) => `line ${at} of many`);
@@ -69,7 +69,7 @@ test("LogFile: a part that somebody else has put aside is never replaced by the 
   assert.equal(linesIn(path).length, 1);
 });
 
-test("LogFile: a line that found no room is told apart from the next", (t) => {
+test("LogFile: a line truncated by a full disk is not joined to the next line", (t) => {
   const path = join(temporaryFolder(t), "n1.log");
   const file = new LogFile({ path, maxBytes: null });
   const { writeSync } = fs;
@@ -85,7 +85,7 @@ test("LogFile: a line that found no room is told apart from the next", (t) => {
   assert.deepEqual(linesIn(path), ["one", "two"]);
 });
 
-test("LogFile: a pipe that nobody empties is waited for once, and takes lines again when it is read", (t) => {
+test("LogFile: a full pipe delays only the first write, and later lines are dropped until the pipe drains", (t) => {
   const path = join(temporaryFolder(t), "n1.log");
   const file = new LogFile({ path, maxBytes: null });
   const { writeSync } = fs;
@@ -117,7 +117,7 @@ test("LogFile: a pipe that nobody empties is waited for once, and takes lines ag
   assert.deepEqual(linesIn(path), ["there"]);
 });
 
-test("LogFile: a folder in which none can be made is an error, not tried for ever", () => {
+test("LogFile: a log directory that cannot be created throws instead of retrying forever", () => {
   assert.throws(() => new LogFile({ path: "/proc/quorate/logs/n1.log", maxBytes: null }), {
     syscall: "mkdir",
   });

@@ -8,7 +8,7 @@ import {
 
 const NAME = { lastIncludedIndex: 1040, lastIncludedTerm: 7, snapshotId: "a" };
 
-test("snapshot events: say where it ends, how large it is and how long it took", () => {
+test("snapshot events: report the snapshot's last entry, size and duration", () => {
   const work = { bytes: 64 * 1024 * 1024, durationMs: 1234 };
   assert.deepEqual(
     [

@@ -35,7 +35,7 @@ class Scene {
   }
 }
 
-test("StartProgress: a quick start writes nothing, and removes what a killed one left", (context) => {
+test("StartProgress: a fast start writes no progress file, and removes a stale file left by a killed process", (context) => {
   const scene = new Scene(context);
   writeFileSync(scene.path, "{}");
   scene.progress.reached("log", 1000);
@@ -45,7 +45,7 @@ test("StartProgress: a quick start writes nothing, and removes what a killed one
   assert.equal(existsSync(scene.path), false);
 });
 
-test("StartProgress: says what it does and how far it is, and takes the note away", (context) => {
+test("StartProgress: a slow start writes its phase and percentage to a file, and removes the file at the end", (context) => {
   const scene = new Scene(context);
   scene.progress.reached("log", 500);
   scene.clock.pass(300);
@@ -63,7 +63,7 @@ test("StartProgress: says what it does and how far it is, and takes the note awa
   assert.equal(existsSync(scene.path), false, "the timer goes on after the end");
 });
 
-test("StartProgress: what stands still is left as it is, and work without bytes moves", (context) => {
+test("StartProgress: CPU use and disk reads count as progress, but elapsed time alone does not", (context) => {
   const scene = new Scene(context);
   scene.progress.reached("log", 500);
   scene.clock.pass(300);
@@ -78,7 +78,7 @@ test("StartProgress: what stands still is left as it is, and work without bytes 
   assert.equal(scene.told().moves, moves + 2);
 });
 
-test("StartProgress: a process that is refused the directory leaves the holder's note", (context) => {
+test("StartProgress: a process that fails to lock the directory leaves the lock holder's progress file intact", (context) => {
   const scene = new Scene(context);
   writeFileSync(scene.path, "the holder's");
   scene.progress.end(false);

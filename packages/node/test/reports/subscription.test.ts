@@ -64,7 +64,7 @@ class Scene {
   }
 }
 
-test("Subscription: the whole state first, then changed fields, no faster than asked", () => {
+test("Subscription: sends the full status first, then only changed fields, at most at the requested rate", () => {
   const scene = new Scene();
   scene.subscription.start();
   assert.deepEqual(scene.types(), ["StreamState"]);
@@ -79,7 +79,7 @@ test("Subscription: the whole state first, then changed fields, no faster than a
   );
 });
 
-test("Subscription: events of one turn go together, each once and in order", () => {
+test("Subscription: events from the same event loop turn are sent as one ordered batch", () => {
   const events = new EventRing(100);
   for (let made = 0; made < 3; made += 1) events.append(EVENT);
   const scene = new Scene(null, events);
@@ -95,7 +95,7 @@ test("Subscription: events of one turn go together, each once and in order", () 
   assert.deepEqual(batches, [[4, 5], [6]]);
 });
 
-test("Subscription: resumes after the event that it names, in the same process only", () => {
+test("Subscription: resumes after the requested event, unless the node has restarted", () => {
   for (const [bootId, expected] of [
     ["boot", ["StreamState", "StreamEvents"]],
     ["older", ["StreamState"]],
@@ -108,7 +108,7 @@ test("Subscription: resumes after the event that it names, in the same process o
   }
 });
 
-test("Subscription: begins with as many events of before as asked for, unless it resumes", () => {
+test("Subscription: starts with up to eventBacklogMax past events, unless it is resuming", () => {
   for (const [resume, eventBacklogMax, expected] of [
     [null, 2, [9, 10]],
     [null, 0, []],
@@ -131,7 +131,7 @@ test("Subscription: begins with as many events of before as asked for, unless it
   }
 });
 
-test("Subscription: a subscriber that does not read holds nothing up and gets a gap later", () => {
+test("Subscription: sending pauses for a slow subscriber, which gets a StreamGap if events were dropped", () => {
   const scene = new Scene();
   scene.subscription.start();
   scene.types();
@@ -158,7 +158,7 @@ test("Subscription: a subscriber that does not read holds nothing up and gets a 
   );
 });
 
-test("Subscription: a sign of life every half second, and nothing after its end", () => {
+test("Subscription: sends a heartbeat every 500 ms, and nothing after it has ended", () => {
   const scene = new Scene();
   scene.subscription.start();
   scene.types();
@@ -171,7 +171,7 @@ test("Subscription: a sign of life every half second, and nothing after its end"
   assert.deepEqual(scene.types(), []);
 });
 
-test("EventRing: numbers from 1, keeps the newest, counts what it lost", () => {
+test("EventRing: keeps the newest events, and reports how many a reader has missed", () => {
   const ring = new EventRing(4);
   for (let made = 0; made < 10; made += 1) ring.append(EVENT);
   const sequencesOf = (sequence: number, count: number): number[] =>
@@ -183,7 +183,7 @@ test("EventRing: numbers from 1, keeps the newest, counts what it lost", () => {
   assert.equal(ring.since(6, 9).lost, 0);
 });
 
-test("LatencyWindow: nearest-rank percentiles of the newest, null before the first", () => {
+test("LatencyWindow: returns nearest-rank percentiles of the newest samples, or null when empty", () => {
   const window = new LatencyWindow(100);
   assert.deepEqual(window.percentiles([50, 99], 0), [null, null]);
   for (let at = 1; at <= 200; at += 1) window.add(at);
@@ -193,7 +193,7 @@ test("LatencyWindow: nearest-rank percentiles of the newest, null before the fir
   assert.deepEqual(window.percentiles([100], 500), [900]);
 });
 
-test("shareStatus: streams share a status while it is younger than they ask for", () => {
+test("shareStatus: returns the cached status while it is younger than the caller's maximum age", () => {
   const clock = new SimClock();
   let commitIndex = 0;
   const status = shareStatus(() => ({ commitIndex: ++commitIndex }) as NodeStatus, clock);

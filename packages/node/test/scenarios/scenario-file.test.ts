@@ -18,7 +18,7 @@ n1 says something
 # A comment.
 `;
 
-test("A scenario's file: commands with what belongs to them, and what they print", () => {
+test("scenario files: parsing yields the title, commands and expected output, and formatting restores the file", () => {
   const scenario = parseScenario(SOURCE);
   assert.equal(scenario.title, "A title (Raft §5.2)");
   const [block] = scenario.parts.filter((part) => part.kind === "block");
@@ -33,13 +33,13 @@ test("A scenario's file: commands with what belongs to them, and what they print
   );
 });
 
-test("A scenario's file: without title, separator or command it is refused, with the line", () => {
+test("scenario files: a missing title, separator or command is an error that names the line", () => {
   assert.throws(() => parseScenario("add-nodes n1\n----\n"), /line 1: .*comment/u);
   assert.throws(() => parseScenario("# T\n\nadd-nodes n1\n"), /line 3: commands without/u);
   assert.throws(() => parseScenario("# T\n\n  n1\n----\n"), /line 3: indented/u);
 });
 
-test("A scenario's commands: what is misspelt or missing is an error, never nothing", () => {
+test("scenario commands: a misspelled command or a missing argument throws an error", () => {
   const run = new ScenarioRun();
   assert.throws(() => run.run([["tick n1"]]), /first command .* is add-nodes/u);
   run.run([["add-nodes n1 n2 n3"]]);
@@ -56,7 +56,7 @@ test("A scenario's commands: what is misspelt or missing is an error, never noth
   }
 });
 
-test("A scenario's cluster: a broken guarantee ends the scenario, also where nothing is printed", () => {
+test("scenario cluster: an invariant violation throws, even in a step that prints nothing", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] }, diskPace: "atOnce" });
   cluster.elect("n1");
   cluster.isolate("n1");

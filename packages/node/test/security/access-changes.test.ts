@@ -37,7 +37,7 @@ function byPassword(store: SecuredStore, name: string): Principal {
   return { kind: "user", name, credential: { kind: "password", version } };
 }
 
-test("access: a list with a change that is refused changes nothing", () => {
+test("access: if one change in a batch is refused, none of the batch is applied", () => {
   const store = new SecuredStore();
   store.addUser("ann", ["read", "a..c"]);
   const refused: readonly (readonly [AccessChange, string])[] = [
@@ -73,7 +73,7 @@ test("access: a list with a change that is refused changes nothing", () => {
   );
 });
 
-test("access: a grant replaces the type of its range, and a deleted role is taken from its users", () => {
+test("access: a grant replaces the permission on the same range, and deleting a role revokes it from its users", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["readwrite", "b"], ["read", "a"]);
   store.change(grant("ann", "read", "b"));
@@ -117,7 +117,7 @@ test("access: user root keeps its role root while authentication is enabled", ()
   store.change({ kind: "disableAuth" }, revoke, { kind: "deleteUser", user: "root" });
 });
 
-test("access: a credential ends with its revocation or its user, and with nothing else", () => {
+test("access: a credential is invalidated only by revocation, a password change or deletion of its user", () => {
   const store = new SecuredStore();
   store.change(addUser("ann", "hash"), certificate("ann", "1"), certificate("ann", "2"));
   const all = [user("ann"), user("ann", "2"), external("ann", "e"), external("ann", "f")];
@@ -141,7 +141,7 @@ test("access: a credential ends with its revocation or its user, and with nothin
   assert.deepEqual(valid(), [false, false, false, true, false, false]);
 });
 
-test("access: a new certificate displaces its user's expired records, and nobody else's", () => {
+test("access: adding a certificate removes the expired certificate records of that user only", () => {
   const store = new SecuredStore();
   store.addUser("bob");
   store.addUser("ann");
@@ -176,7 +176,7 @@ test("access: a user sees only itself and its roles, and nobody sees a password'
   assert.doesNotMatch(shown, /SECRET/u);
 });
 
-test("access: the largest state fits one reply and one snapshot, and nothing can be added to it", () => {
+test("access: users and roles at their limits fit in one reply and one snapshot, and additions are refused", () => {
   const { users, roles, grants, permissions, permissionBytes, certificates, revoked } =
     ACCESS_LIMITS;
   const long = (at: number): string => `1${String(at).padStart(63, "0")}`;

@@ -24,7 +24,7 @@ import {
   UsersCluster,
 } from "./users-cluster.ts";
 
-test("audit: changes, logins, administrative requests and refusals are events, in the stream and in the log", async (t) => {
+test("audit: access changes, logins, admin requests and refusals appear in the event stream and the log", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const subscriber = await cluster.connect(ADMIN);
   await answer(subscriber, SUBSCRIBE);
@@ -56,7 +56,7 @@ test("audit: changes, logins, administrative requests and refusals are events, i
   assert.doesNotMatch(JSON.stringify(eventsOf(subscriber)), /other\/key|shop\/a/u);
 });
 
-test("audit: a subscriber without the capability is sent no audit event, and all others", async (t) => {
+test("audit: a subscriber without the audit capability receives only non-audit events", async (t) => {
   const cluster = await UsersCluster.start(t, 1, {}, []);
   await cluster.addUser("shop");
   const released = await RawClient.connect(cluster.first.listenAddress);
@@ -76,7 +76,7 @@ test("audit: a subscriber without the capability is sent no audit event, and all
   }
 });
 
-test("audit: a flood causes a bounded number of events, whose counts add up", () => {
+test("audit: a flood of refusals is merged into a bounded number of events whose counts sum to the total", () => {
   const time = new ManualTime();
   const emitted: EventDraft[] = [];
   const draftOf = (text: string): EventDraft => ({

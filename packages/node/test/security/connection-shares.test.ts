@@ -30,35 +30,41 @@ function fillShare(budget: MemoryBudget, share = 5 / 8): () => void {
   return () => account.close();
 }
 
-test("connection shares: they hold however a connection gets its user", async (t) => {
+test("connection shares: a user's memory share applies to both logins and forwarded connections", async (t) => {
   const cluster = await UsersCluster.start(t, 3);
   const ann = await cluster.addUser("ann", { prefixes: ["a/"], password: "right" });
   await cluster.settled();
   const [leader, follower] = [await leaderOf(cluster.servers), await cluster.follower()];
   const budget = await budgetOf(t, cluster, leader);
 
-  await t.test("a login beyond the share is refused, and existing connections stay", async () => {
-    const early = await cluster.connect(ANONYMOUS, leader);
-    assert.equal(await verdict(early, LOGIN), "AuthenticateReply");
-    const free = fillShare(budget);
-    const late = await cluster.connect(ANONYMOUS, leader);
-    const [refusal, again] = await Promise.all([late.ask(LOGIN), early.ask(LOGIN)]).finally(free);
-    assert.equal(again.type, "AuthenticateReply");
-    assert.ok(refusal.type === "ErrorReply");
-    assert.equal(refusal.code, "overloaded");
-    assert.match(refusal.message, /another connection of user ann/u);
-    assert.equal(await verdict(late, getOf("a/1")), "unauthenticated");
-    assert.equal(await verdict(late, LOGIN), "AuthenticateReply");
-  });
-
-  await t.test("a user's connections at the leader leave room for a follower's link", async () => {
-    const client = await cluster.connect(ann, follower);
-    client.send({ type: "EnableForwarding" });
-    assert.equal(await verdict(client, putOf("a/0")).finally(fillShare(budget)), "PutReply");
-  });
+  await t.test(
+    "a login beyond the user's memory share is refused, and existing connections stay open",
+    async () => {
+      const early = await cluster.connect(ANONYMOUS, leader);
+      assert.equal(await verdict(early, LOGIN), "AuthenticateReply");
+      const free = fillShare(budget);
+      const late = await cluster.connect(ANONYMOUS, leader);
+      const [refusal, again] = await Promise.all([late.ask(LOGIN), early.ask(LOGIN)]).finally(free);
+      assert.equal(again.type, "AuthenticateReply");
+      assert.ok(refusal.type === "ErrorReply");
+      assert.equal(refusal.code, "overloaded");
+      assert.match(refusal.message, /another connection of user ann/u);
+      assert.equal(await verdict(late, getOf("a/1")), "unauthenticated");
+      assert.equal(await verdict(late, LOGIN), "AuthenticateReply");
+    },
+  );
 
   await t.test(
-    "a follower's link far beyond the share is refused, and applies nothing",
+    "a follower can still forward for a user whose connections fill their memory share at the leader",
+    async () => {
+      const client = await cluster.connect(ann, follower);
+      client.send({ type: "EnableForwarding" });
+      assert.equal(await verdict(client, putOf("a/0")).finally(fillShare(budget)), "PutReply");
+    },
+  );
+
+  await t.test(
+    "a forwarded put is refused and not applied when its user is far over their memory share",
     async () => {
       const client = await cluster.connect(ann, follower);
       client.send({ type: "EnableForwarding" });
@@ -71,21 +77,24 @@ test("connection shares: they hold however a connection gets its user", async (t
     },
   );
 
-  await t.test("a request that waits for the node to catch up is charged", async () => {
-    const { usage } = (await budgetOf(t, cluster, follower)).users;
-    const client = await cluster.connect(ann, follower);
-    const { mock } = t.mock.method(AccessControl.prototype, "catchUp");
-    const value = "x".repeat(500_000);
-    let heldBytes = 0;
-    mock.mockImplementationOnce(
-      (done) =>
-        void setImmediate(() => {
-          heldBytes = usage.requests;
-          done(true);
-        }),
-    );
-    assert.equal(await verdict(client, putOf("forbidden", value)), "permissionDenied");
-    assert.ok(heldBytes >= value.length, `${heldBytes} bytes`);
-    await until("its release", () => usage.requests === 0);
-  });
+  await t.test(
+    "a request counts against the memory budget while it waits for the node to catch up",
+    async () => {
+      const { usage } = (await budgetOf(t, cluster, follower)).users;
+      const client = await cluster.connect(ann, follower);
+      const { mock } = t.mock.method(AccessControl.prototype, "catchUp");
+      const value = "x".repeat(500_000);
+      let heldBytes = 0;
+      mock.mockImplementationOnce(
+        (done) =>
+          void setImmediate(() => {
+            heldBytes = usage.requests;
+            done(true);
+          }),
+      );
+      assert.equal(await verdict(client, putOf("forbidden", value)), "permissionDenied");
+      assert.ok(heldBytes >= value.length, `${heldBytes} bytes`);
+      await until("its release", () => usage.requests === 0);
+    },
+  );
 });

@@ -18,7 +18,7 @@ function filesOf({ cert, key }: Signed, more = {}): Record<string, string> {
   return { "tls-cert": cert, "tls-key": key, "tls-ca": root.cert, ...more };
 }
 
-test("own CA: a node uses a chain with an intermediate CA and a revocation list for each CA", async (t) => {
+test("external CA: a node accepts a chain with an intermediate CA and a revocation list for each CA", async (t) => {
   const leaf = await nodeWith({ issuer: middle, uris: ["spiffe://example/n1", N1] });
   const lists = [await revocationList(root, [node]), await revocationList(middle, [], [-1, 50])];
   const cert = (leaf.cert + middle.cert).replaceAll("\n", "\r\n");
@@ -35,7 +35,7 @@ test("own CA: a node uses a chain with an intermediate CA and a revocation list 
   assert.equal(files.changes, 0);
 });
 
-test("own CA: a new certificate takes effect only together with its key", async (t) => {
+test("external CA: a new certificate takes effect only once its matching key is written", async (t) => {
   const files = new WatchedFiles(t, filesOf(node));
   const material = await files.open();
   const next = await nodeWith();
@@ -48,7 +48,7 @@ test("own CA: a new certificate takes effect only together with its key", async 
   assert.deepEqual([files.changes, material.current.cert, material.warnings], [1, next.cert, []]);
 });
 
-test("own CA: a certificate that is not valid yet is taken when its time has come", async (t) => {
+test("external CA: a certificate that is not yet valid is loaded once its validity period starts", async (t) => {
   const files = new WatchedFiles(t, filesOf(await nodeWith({ days: [-0.9, 365] })));
   files.wallMs -= DAY_MS / 2;
   const material = await files.open();
@@ -62,7 +62,7 @@ test("own CA: a certificate that is not valid yet is taken when its time has com
   assert.equal(material.current.cert, next.cert);
 });
 
-test("own CA: a new revocation list takes effect, even if it revokes this node", async (t) => {
+test("external CA: a new revocation list takes effect, even if it revokes this node", async (t) => {
   const files = new WatchedFiles(t, filesOf(node, { "tls-crl": await revocationList(root, []) }));
   const material = await files.open();
   const list = await revocationList(root, [node]);
@@ -72,7 +72,7 @@ test("own CA: a new revocation list takes effect, even if it revokes this node",
   assert.match(material.warnings.join(), /tls-cert is revoked/u);
 });
 
-test("own CA: what expires soon is reported, but not a short life that has just begun", async (t) => {
+test("external CA: a node warns of upcoming expiry, except for a fresh short-lived certificate", async (t) => {
   const warningsOf = (files: Record<string, string>): Promise<string[]> =>
     checkTlsMaterial(new WatchedFiles(t, files).config, TODAY_MS);
   assert.deepEqual(await warningsOf(filesOf(await nodeWith({ days: [-1, 1] }))), []);
@@ -85,7 +85,7 @@ test("own CA: what expires soon is reported, but not a short life that has just 
   );
 });
 
-test("own CA: a node does not start with files that its peers would refuse, and says why", async (t) => {
+test("external CA: a node does not start with TLS files that its peers would refuse, and says why", async (t) => {
   const stranger = await sign({ name: "root", isCa: true });
   const below = await nodeWith({ issuer: middle });
   const chained = { ...below, cert: below.cert + middle.cert };

@@ -116,21 +116,25 @@ async function endsWithMembership(cluster: UsersCluster): Promise<void> {
   assert.equal(await verdict(node, AS_ADMIN), "permissionDenied");
 }
 
-test("followers: requests are judged for their caller, wherever they are served", async (t: TestContext) => {
+test("followers: a request is authorized as its original caller, whichever node serves it", async (t: TestContext) => {
   const cluster = await UsersCluster.start(t, 3, { allowFaults: true });
-  await t.test("Rule 9: a follower forwards as its caller, also after a later login", () =>
-    forwardsForItsCaller(cluster),
+  await t.test(
+    "Rule 9: a follower forwards requests as the connection's user, even after a login changes that user",
+    () => forwardsForItsCaller(cluster),
   );
-  await t.test("Rule 9: a node's certificate is no user, and lends its rights to nobody", () =>
-    lendsNoRights(cluster),
+  await t.test(
+    "Rule 9: a node certificate grants no user rights, and forwarded callers get no node rights",
+    () => lendsNoRights(cluster),
   );
-  await t.test("a user who was just added works on a follower that lags, in order", () =>
-    catchesUpInOrder(cluster),
+  await t.test(
+    "a lagging follower accepts a newly added user's requests and keeps their order",
+    () => catchesUpInOrder(cluster),
   );
-  await t.test("Rule 5: a linearizable read is judged by the state after its barrier", () =>
-    judgesReadsAfterTheBarrier(cluster),
+  await t.test(
+    "Rule 5: a linearizable read is authorized against the state after its read barrier",
+    () => judgesReadsAfterTheBarrier(cluster),
   );
-  await t.test("Rule 9: a removed member can no longer act for anybody", () =>
+  await t.test("Rule 9: a removed member can no longer send requests on behalf of a user", () =>
     endsWithMembership(cluster),
   );
 });

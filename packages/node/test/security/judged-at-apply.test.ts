@@ -82,7 +82,7 @@ test("Rule 7: compaction, application commands and access changes each need thei
   assert.equal(applied.length, 2);
 });
 
-test("Rule 7: a retried command gets its first verdict, and nobody else gets its reply", () => {
+test("Rule 7: a retried command gets its original result despite role changes, but only for the same user", () => {
   let count = 0;
   const apply = (): Uint8Array => Uint8Array.of(++count);
   const store = new SecuredStore(
@@ -103,7 +103,7 @@ test("Rule 7: a retried command gets its first verdict, and nobody else gets its
   );
 });
 
-test("Rule 7: each change of a shared entry is judged for its own user, who is encoded once", () => {
+test("Rule 7: each write in a batched entry is authorized for its own user, and each user is encoded once", () => {
   const store = new SecuredStore();
   store.addUser("ann", ["write", "a"]);
   store.addUser("bob", ["write", "b"]);
@@ -118,7 +118,7 @@ test("Rule 7: each change of a shared entry is judged for its own user, who is e
   assert.equal(Buffer.from(encodeCommand(list)).toString("latin1").split("ann").length, 2);
 });
 
-test("Rule 7: leases expire and the leader's housekeeping goes on without a user", () => {
+test("Rule 7: lease expiry and the leader's maintenance commands need no user", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   store.apply(ann, SAMPLES.leaseGrant);
@@ -131,7 +131,7 @@ test("Rule 7: leases expire and the leader's housekeeping goes on without a user
   assert.deepEqual([leaseCount, keyCount, compactRevision], [0, 0, 1]);
 });
 
-test("Rule 7: a session is its user's: nobody else can use, renew or close it, or get its replies", () => {
+test("Rule 7: only a session's owner can use, renew or close the session, or get its cached replies", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   const bob = store.addUser("bob", ["write", "a"]);
@@ -187,7 +187,7 @@ test("Rule 7: a retry of a write that was applied before a revocation is never n
   }
 });
 
-test("Rule 7: a write that was refused stays refused when its copy arrives after a grant", () => {
+test("Rule 7: a refused write stays refused when a duplicate arrives after permission is granted", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann");
   const session = store.openSession(ann);
@@ -228,7 +228,7 @@ test("Rule 7: the state hash covers users, roles, passwords, and the owners of s
   assert.equal(new Set(hashes).size, last.length);
 });
 
-test("Rule 7: a snapshot has the users and owners of its beginning, whatever is applied meanwhile", () => {
+test("Rule 7: a snapshot holds the users and session owners as of its start, despite later entries", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   const session = store.openSession(ann);

@@ -40,7 +40,7 @@ function renews(store: SecuredStore, principal: Principal): boolean {
   return isRenewed;
 }
 
-test("Rule 4: nobody but root can renew, attach to or revoke another user's empty lease", () => {
+test("Rule 4: only root can renew, attach to or revoke another user's empty lease", () => {
   const store = withLease();
   store.reload();
   assert.equal(renews(store, BOB), false);
@@ -51,7 +51,7 @@ test("Rule 4: nobody but root can renew, attach to or revoke another user's empt
   assert.equal(store.verdict(BOB, REVOKE), "leaseNotFound");
 });
 
-test("Rule 4: a lease with keys needs WRITE on all of them, but its owner can always renew it", () => {
+test("Rule 4: using a lease needs WRITE on all its keys, but the owner can always renew the lease", () => {
   const store = withLease();
   attach(store, ANN, "shared/1");
   assert.equal(renews(store, BOB), true);
@@ -63,14 +63,14 @@ test("Rule 4: a lease with keys needs WRITE on all of them, but its owner can al
   assert.equal(renews(store, BOB), false);
 });
 
-test("Rule 4: a new user of the same name does not own the old one's leases", () => {
+test("Rule 4: a user who is deleted and re-created does not own their earlier leases", () => {
   const store = withLease();
   store.change({ kind: "deleteUser", user: "ann" });
   store.change({ kind: "addUser", user: "ann", password: null }, certificate("ann", "2"));
   assert.equal(renews(store, user("ann", "2")), false);
 });
 
-test("Rule 4: a lease's keys and the list of leases need READ on those keys", () => {
+test("Rule 4: listing leases or a lease's keys needs READ on the attached keys", () => {
   const store = withLease();
   const allowed = (action: Action): boolean[] => [ANN, BOB].map((one) => store.allows(one, action));
   attach(store, ANN, "ann/secret");
@@ -84,7 +84,7 @@ test("Rule 4: a lease's keys and the list of leases need READ on those keys", ()
   );
 });
 
-test("Rule 4: a refusal names no key that the caller did not send, and is the same if a key is missing", () => {
+test("Rule 4: a permission error reveals neither other keys nor whether the requested key exists", () => {
   const store = withLease();
   const rights = store.machine.access.rightsOf(BOB);
   assert.ok(rights !== null);
@@ -101,7 +101,7 @@ test("Rule 4: a refusal names no key that the caller did not send, and is the sa
   }
 });
 
-test("Rule 4: the verdict on a large lease follows its keys and the user's permissions", () => {
+test("Rule 4: access to a large lease is re-evaluated when its keys or the user's permissions change", () => {
   const store = withLease();
   for (let at = 0; at < 40; at++) assert.equal(attach(store, ANN, `shared/${at}`), "txnAnswer");
   for (let round = 0; round < 2; round++) {
@@ -114,7 +114,7 @@ test("Rule 4: the verdict on a large lease follows its keys and the user's permi
   assert.equal(attach(store, ANN, "ann/1"), "permissionDenied");
 });
 
-test("leases: attaching keys one by one checks each once, and a refusal is repeated at once", () => {
+test("leases: each attached key gets one permission check, and a repeated refusal needs no rescan", () => {
   const keys = new Set<number>();
   const checks = new KeyChecks(keys);
   let count = 0;
@@ -128,7 +128,7 @@ test("leases: attaching keys one by one checks each once, and a refusal is repea
   assert.equal(count, 1002);
 });
 
-test("leases: a request whose leases have too many keys to check is refused before any is", () => {
+test("leases: a request is refused up front if its leases have too many keys to authorize", () => {
   const state = new KvState();
   const ids = ["1", "2", "3", "4", "5", "6"];
   for (const id of ids) {
@@ -149,7 +149,7 @@ test("leases: a request whose leases have too many keys to check is refused befo
   assert.ok(!state.leases.hasMoreKeysThan(120_000));
 });
 
-test("leases: the keys that a lease shows during staged writes are checked once", () => {
+test("leases: while writes are staged, each visible key of a lease gets only one permission check", () => {
   const { leases } = new KvState();
   leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
   leases.shownKeys = new Map([["1", new Set(Array(100).keys())]]);

@@ -28,7 +28,7 @@ async function assertExpelled(client: RawClient): Promise<void> {
   await client.until(() => client.closed ?? undefined);
 }
 
-test("logins: later requests wait for the result, and a failure leaves the connection anonymous", async (t) => {
+test("logins: pipelined requests wait for the login, and a failed login leaves the connection anonymous", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const admin = await cluster.connect(ADMIN);
   // The second change would fail if it overtook the first, whose password is being hashed.
@@ -64,7 +64,7 @@ test("logins: later requests wait for the result, and a failure leaves the conne
   assert.equal(await verdict(admin, getOf("a")), "unauthenticated");
 });
 
-test("Rule 11: a connection without valid credentials is closed at its deadline, or once it takes memory", async (t) => {
+test("Rule 11: an unauthenticated connection is closed at the login deadline, or when it starts a large frame", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   await cluster.change({ kind: "addUser", user: "ann", password: "right" });
   // From the operator's own CA, so it is valid without being recorded.
@@ -103,7 +103,7 @@ test("Rule 11: a connection without valid credentials is closed at its deadline,
   }
 });
 
-test("Rule 11: a deleted user's large frame is refused before it has arrived", async (t) => {
+test("Rule 11: a deleted user's large frame is refused at its first fragment", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const ann = await cluster.addUser("ann", { prefixes: ["a/"] });
   const client = await cluster.connect(ann);
@@ -117,7 +117,7 @@ test("Rule 11: a deleted user's large frame is refused before it has arrived", a
   assert.equal(await verdict(client, { type: "Status" }), "unauthenticated");
 });
 
-test("Rule 10: passwords are refused without TLS, and so is requiring TLS while a member lacks it", async (t) => {
+test("Rule 10: passwords are refused over plaintext, and requireTls is refused while a member lacks TLS", async (t) => {
   const [withTls, without] = await localConfigs(t, 2);
   const servers = [await startOne(t, await withCertificate(withTls)), await startOne(t, without)];
   await leaderOf(servers);
@@ -159,7 +159,7 @@ test("Rule 10: passwords are refused without TLS, and so is requiring TLS while 
   }
 });
 
-test("settings: a node with `secure` refuses to disable authentication, and a restart revives no revoked user", async (t) => {
+test("settings: a node restarted with `secure` refuses disableAuth and still rejects a deleted user", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.addUser("shop", { prefixes: ["a/"] });
   await cluster.change({ kind: "deleteUser", user: "shop" });

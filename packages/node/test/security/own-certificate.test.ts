@@ -21,7 +21,7 @@ function periodOf(material: TlsMaterial): number[] {
   return [Date.parse(validFrom), Date.parse(validTo)];
 }
 
-test("cluster key: a node issues its certificate for its name and hosts, from a file saved on Windows", async (t) => {
+test("cluster key: a node issues its own certificate from a key file with a BOM and CRLF line endings", async (t) => {
   const text = `\uFEFF${OLD.replaceAll("\n", "\r\n")}`;
   const files = new WatchedFiles(t, { [KEY]: text }, { "tls-names": "db.example, 10.0.0.5" });
   const material = await files.open();
@@ -37,7 +37,7 @@ test("cluster key: a node issues its certificate for its name and hosts, from a 
   assert.equal(files.timer, null);
 });
 
-test("cluster key: a node renews daily by the wall clock, also when that jumps either way", async (t) => {
+test("cluster key: a node renews its certificate daily, and when the wall clock jumps forward or back", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   const material = await files.open();
   files.wallMs += DAY_MS - 1000;
@@ -51,7 +51,7 @@ test("cluster key: a node renews daily by the wall clock, also when that jumps e
   }
 });
 
-test("cluster key: a file written in place is taken once it is whole, and a broken one never", async (t) => {
+test("cluster key: a partly written key file is ignored, and is loaded once it is complete", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   const material = await files.open();
   files.write(KEY, ROTATED.slice(0, 900));
@@ -74,7 +74,7 @@ test("cluster key: a file written in place is taken once it is whole, and a brok
   assert.ok(material.current.cert.endsWith(rotated.chain));
 });
 
-test("cluster key: a swapped symbolic link is noticed, as Kubernetes updates a secret", async (t) => {
+test("cluster key: the key is reloaded after a symlink swap, which is how Kubernetes updates a secret", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: "" });
   const publish = (version: string, text: string): void => {
     fs.mkdirSync(files.path(version));
@@ -94,7 +94,7 @@ test("cluster key: a swapped symbolic link is noticed, as Kubernetes updates a s
   assert.equal(material.facts.signerId, rotated.signer.id);
 });
 
-test("cluster key: reload reads at once, keeps the key if the file is gone or foreign, and stops at close", async (t) => {
+test("cluster key: reload loads a new key at once, but ignores a missing file or another cluster's key", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   const material = await files.open();
   fs.rmSync(files.path(KEY));
@@ -115,7 +115,7 @@ test("cluster key: reload reads at once, keeps the key if the file is gone or fo
   assert.equal(files.changes, 1);
 });
 
-test("cluster key: a CA that ends within 180 days is reported once a day, and then its expiry", async (t) => {
+test("cluster key: a node warns daily when its CA expires within 180 days, and again when the CA has expired", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   files.wallMs = old.signer.expiresAtMs - 181 * DAY_MS;
   assert.deepEqual(await checkTlsMaterial(files.config, files.wallMs), []);
@@ -133,7 +133,7 @@ test("cluster key: a CA that ends within 180 days is reported once a day, and th
   assert.match(material.warnings.join(), /cannot renew the certificate: .* expired on/u);
 });
 
-test("cluster key: a key that everyone can read, and a clock before the CA's start, are warnings", async (t) => {
+test("cluster key: a world-readable key file and a CA that is not yet valid each cause a warning", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   fs.chmodSync(files.path(KEY), 0o644);
   const warnings = await checkTlsMaterial(files.config, TODAY_MS - 101 * DAY_MS);

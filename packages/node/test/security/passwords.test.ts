@@ -51,7 +51,7 @@ function setUp() {
   return { time, store, change, check, codeOf };
 }
 
-test("Rule 8: a password that changes while it is checked fails the login", async () => {
+test("Rule 8: a login fails if the password changes during verification", async () => {
   const { change, codeOf } = setUp();
   const login = codeOf("right");
   change({ kind: "setPassword", user: "ann", password: cheapHash("other") });
@@ -61,7 +61,7 @@ test("Rule 8: a password that changes while it is checked fails the login", asyn
   assert.equal(await second, "unauthenticated");
 });
 
-test("Rule 8: a login survives unrelated changes, and ends with its password", async () => {
+test("Rule 8: a login survives unrelated access changes, but ends when the password is reset", async () => {
   const { store, change, check } = setUp();
   const login = check("right");
   change({ kind: "grantRole", user: "ann", role: "monitor" });
@@ -82,7 +82,7 @@ test("Rule 10: a hash is salted argon2id, and carries its parameters", async () 
   assert.equal(await verifyPassword("a", "a"), false);
 });
 
-test("Rule 11: an unknown user costs a whole hash, and gets the reply to a wrong password", async () => {
+test("Rule 11: a login as an unknown user computes a full hash and fails like a wrong password", async () => {
   const { check } = setUp();
   // A hash ends in a later turn of the event loop. A shortcut would end before the microtasks do.
   let isDone = false;
@@ -93,7 +93,7 @@ test("Rule 11: an unknown user costs a whole hash, and gets the reply to a wrong
   assert.deepEqual(await check("wrong", "10.0.0.1:1", "nobody"), await check("wrong"));
 });
 
-test("Rule 11: an address that keeps failing is refused without a hash, and others are not", async () => {
+test("Rule 11: repeated login failures rate-limit only the source address, before any hashing", async () => {
   const { time, codeOf } = setUp();
   const codes = await Promise.all(
     times(FAILURES_BURST + 5, (at) => codeOf("wrong", `10.0.0.1:${at}`)),
@@ -118,7 +118,7 @@ test("Rule 11: a password's length is bounded", async () => {
   assert.equal(await codeOf(""), "invalid");
 });
 
-test("passwords: a Node.js without argon2 says which version they need", async () => {
+test("passwords: on a Node.js without argon2, the login error names the required version", async () => {
   const { check } = setUp();
   const { argon2 } = crypto;
   Reflect.deleteProperty(crypto, "argon2");
@@ -127,7 +127,7 @@ test("passwords: a Node.js without argon2 says which version they need", async (
   assert.match(JSON.stringify(await login), /"invalid".*passwords need Node\.js 24\.7/u);
 });
 
-test("Rule 11: one hash runs at a time, and a flood neither grows the queue nor shuts out another address", () => {
+test("Rule 11: the bounded password hash queue runs one job at a time and serves other addresses during a flood", () => {
   const queue = new HashQueue({ soon: (fn) => fn() });
   const [started, rejected]: [string[], string[]] = [[], []];
   const running: (() => void)[] = [];
@@ -149,7 +149,7 @@ test("Rule 11: one hash runs at a time, and a flood neither grows the queue nor 
   );
 });
 
-test("Rule 11: the addresses of one IPv6 network count as one", () => {
+test("Rule 11: login rate limits treat all addresses of an IPv6 /64 as one source", () => {
   assert.equal(sourceOf("[2001:db8::1]:1"), sourceOf("[2001:db8:0:0:ffff::2]:2"));
   assert.notEqual(sourceOf("[2001:db8::1]:1"), sourceOf("[2001:db8:0:1::1]:1"));
   assert.equal(sourceOf("[::ffff:10.0.0.1]:1"), sourceOf("10.0.0.1:2"));

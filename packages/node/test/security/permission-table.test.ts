@@ -64,7 +64,7 @@ test("Rule 1: a refused request has no effect, and does not reach the log", asyn
   );
 });
 
-test("Rule 1: an ordinary user learns the leader and the members from Status, and only itself from ReadAccess", async (t) => {
+test("Rule 1: an ordinary user sees a reduced Status, and only their own account in ReadAccess", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.connect(await cluster.addUser("shop", { prefixes: ["shop/"] }));
   const backup = await cluster.connect(await cluster.addUser("copy", { roles: ["backup"] }));
@@ -88,7 +88,7 @@ test("Rule 1: an ordinary user learns the leader and the members from Status, an
   );
 });
 
-test("leases: a keep-alive is judged for its own sender, and a refusal names no key of the lease", async (t) => {
+test("leases: each keep-alive is authorized for its sender, and a refusal reveals none of the lease's keys", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.connect(await cluster.addUser("shop", { prefixes: ["shop/"] }));
   const mail = await cluster.connect(await cluster.addUser("mail", { prefixes: ["mail/"] }));
@@ -120,7 +120,7 @@ test("leases: a keep-alive is judged for its own sender, and a refusal names no 
   assert.equal(await verdict(mail, withoutKeys), "LeaseTimeToLiveReply");
 });
 
-test("Rule 1: a restarted node admits no user and no anonymous caller by the state that it is replaying", () => {
+test("Rule 1: while a restarted node replays its log, it accepts the admin but no user or anonymous caller", () => {
   const { recovered } = testNode().directory;
   const { policy } = testNode({
     // It has not applied `enableAuth` again yet.

@@ -83,7 +83,7 @@ async function openPort(
   };
 }
 
-test("PortSecurity: a connection closes when its certificate expires, in both directions", async (t) => {
+test("PortSecurity: inbound and outbound connections close when the remote certificate expires", async (t) => {
   let nowMs = expiresAtMs;
   const [own, other] = [await openPort(t, { wallMs: () => nowMs }), await openPort(t)];
   const brief = await own.connect(await issueUserCertificate(KEY, { name: "a", expiresAtMs }));
@@ -94,7 +94,7 @@ test("PortSecurity: a connection closes when its certificate expires, in both di
   assert.equal(lasting.closed, null);
 });
 
-test("PortSecurity: a node without a certificate keeps no connection once TLS is required", async (t) => {
+test("PortSecurity: a node without a certificate closes all connections once TLS is required", async (t) => {
   const flags = { isTlsRequired: false, isAuthEnabled: false };
   const [own, other] = [await openPort(t, { tls: null, flags }), await openPort(t)];
   const [inbound, outbound] = [await own.connect(), await other.dialedBy(own.port)];
@@ -105,7 +105,7 @@ test("PortSecurity: a node without a certificate keeps no connection once TLS is
   assert.equal((await other.dialedBy(own.port)).isOpen, false);
 });
 
-test("PortSecurity: plaintext beyond loopback is a warning in the log, and shows in the status", async (t) => {
+test("PortSecurity: accepting plaintext on a non-loopback address logs a warning and shows in the status", async (t) => {
   // This stack binds loopback, whichever host it is asked for.
   const stack: typeof systemStack = {
     ...systemStack,
@@ -153,7 +153,7 @@ test("PortSecurity: a rejected certificate is logged once a minute, with the rem
   assert.match(own.warnings[0] ?? "", /not signed by a trusted CA.*use the new key/u);
 });
 
-test("TrustCheck: a chain does not regain trust by ending in a trusted certificate that did not sign it", async () => {
+test("TrustCheck: appending an unrelated trusted certificate does not make a chain trusted", async () => {
   const other = await createClusterKey("test");
   const der = (pem: string): Buffer => Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
   const check = new TrustCheck({ ca: [other.signer.certificate] });

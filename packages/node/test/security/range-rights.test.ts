@@ -7,7 +7,7 @@ import { isInRange } from "../../src/kv/mvcc/key-range.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { grant, rangeOf, SecuredStore } from "./secured-store.ts";
 
-test("Rule 3: a permission on one key allows no range or watch that starts at it", () => {
+test("Rule 3: a permission on one key does not allow a wider range or watch that starts at that key", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["read", "a"]);
   assert.ok(store.allows(ann, { kind: "get", key: bytes("a") }));
@@ -19,7 +19,7 @@ test("Rule 3: a permission on one key allows no range or watch that starts at it
   }
 });
 
-test("Rule 3: the grants of all roles add up, and a partial cover is refused", () => {
+test("Rule 3: the permissions of all roles are combined, and a partly permitted range is refused", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["read", "a..c"], ["read", "e.."], ["write", "d..e"]);
   store.change({ kind: "addRole", role: "more" }, grant("more", "readwrite", "c..d"));
@@ -32,7 +32,7 @@ test("Rule 3: the grants of all roles add up, and a partial cover is refused", (
   assert.deepEqual(allowed(), ["a..c", "a..d", "e..", "z.."]);
 });
 
-test("Rule 3: the check agrees with the keys that the store selects, for any ranges", () => {
+test("Rule 3: a random range is permitted exactly when every key in the range is permitted", () => {
   const keysUpTo = (length: number): number[][] =>
     length === 0
       ? [[]]

@@ -80,7 +80,7 @@ function secureFolder(t: TestContext) {
   return { folder, credentials, settings: { "cluster-key": credentials, secure: true } };
 }
 
-test("restore: certificates from after the backup work on both APIs, and every revocation holds", async (t) => {
+test("restore: certificates issued after the backup work on the native and etcd APIs unless revoked", async (t) => {
   const { folder, settings } = secureFolder(t);
   const [port, etcdPort] = await freePorts(2);
   const start = (name: string, more: { restoreFrom?: string } = {}): Promise<Node> =>
@@ -136,7 +136,7 @@ test("restore: certificates from after the backup work on both APIs, and every r
 
 for (const isCompacted of [false, true]) {
   const source = isCompacted ? "snapshot" : "log";
-  test(`recovery: a certificate that the survivor's ${source} lacks works, and a revoked one does not`, async (t) => {
+  test(`recovery: a certificate missing from the survivor's ${source} is accepted, but a revoked certificate is not`, async (t) => {
     const { folder, credentials, settings } = secureFolder(t);
     const ports = await freePorts(3);
     const members = Object.fromEntries(ports.map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
@@ -171,7 +171,7 @@ for (const isCompacted of [false, true]) {
   });
 }
 
-test("recovery: a partly received snapshot does not move the start of the period", async (t) => {
+test("recovery: the time of the latest snapshot ignores a partly received snapshot", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "snapshots"));
   for (const [at, name] of ["1-1.snap", "2-1.snap.0a.part"].entries()) {
@@ -196,7 +196,7 @@ function callerOf(store: { access: AccessState }, facts: Pick<Identity, "serial"
   return certificateCaller(connection, { ...identity, ...facts }, store);
 }
 
-test("restore: a certificate of 0.2 is dated by its validity, and a doubtful second is refused", () => {
+test("restore: an unrecorded 0.2 certificate is accepted only if clearly issued between backup and restore", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const isValid = (issuedAtMs: number): boolean => {
     const facts = { serial: "4".padEnd(32, "a"), validFromMs: issuedAtMs - BACKDATED_MS };
@@ -206,7 +206,7 @@ test("restore: a certificate of 0.2 is dated by its validity, and a doubtful sec
   assert.deepEqual(times.map(isValid), [false, true, false]);
 });
 
-test("restore: a connection from before a node has its users is accepted then, until the user is deleted", () => {
+test("restore: a connection opened before users are restored becomes authorized, until its user is deleted", () => {
   const store = { access: new AccessState() };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
   assert.equal(store.access.rightsOf(caller.principal), null);
@@ -231,7 +231,7 @@ test("restore: a new leader accepts no unrecorded certificate until it has appli
   assert.deepEqual(codes, ["notReady", undefined]);
 });
 
-test("restore: the leader refuses a revoked period that a follower still accepts", async (t) => {
+test("restore: once unrecorded certificates are revoked, the leader refuses them even through a lagging follower", async (t) => {
   const cluster = await UsersCluster.start(t, 3, { hasKey: true, allowFaults: true });
   const certificate = recordOfPeriod({ fromMs: 0, untilMs: 2 ** 47 });
   await cluster.change(...addUser("shop"), { kind: "addCertificate", user: "shop", certificate });
@@ -245,7 +245,7 @@ test("restore: the leader refuses a revoked period that a follower still accepts
   assert.equal(await verdict(client, putOf("key")), "unauthenticated");
 });
 
-test("restore: a user at the limit of certificates gets no further record", () => {
+test("restore: no certificate record is added for a user who is at the certificate limit", () => {
   const certificates = Array.from(
     { length: LIMITS.userCertificates.value },
     (_, at): AccessChange => {

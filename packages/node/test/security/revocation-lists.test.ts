@@ -29,7 +29,7 @@ function accepts(chain: readonly Signed[], cas: readonly Signed[], crl: string[]
   );
 }
 
-test("revocation: a list affects only its own CA's certificates, exactly as in a handshake", async () => {
+test("revocation: a CRL affects only its own CA's certificates, exactly as in a TLS handshake", async () => {
   const leaves = [await leafOf(middle, "01"), await leafOf(middle, "02"), await leafOf(root, "03")];
   const issuerOf = (one: Signed): Signed => (one === middle || one === leaves[2] ? root : middle);
   const sameSerial = await leafOf(middle, "03");
@@ -51,7 +51,7 @@ test("revocation: a list affects only its own CA's certificates, exactly as in a
   }
 });
 
-test("revocation: two CAs that share a name or a key each revoke only their own", async () => {
+test("revocation: two CAs that share a name or a key each revoke only their own certificates", async () => {
   const namesake = await sign({ name: "root", isCa: true });
   const renamed = await sign({ name: "renamed", isCa: true, key: root.key });
   for (const other of [namesake, renamed]) {
@@ -62,7 +62,7 @@ test("revocation: two CAs that share a name or a key each revoke only their own"
   }
 });
 
-test("revocation: a list that the CA did not sign counts only where TLS would refuse anyway", async () => {
+test("revocation: a CRL with a bad signature is ignored only if the CA also has a valid CRL", async () => {
   const leaf = await leafOf(root, "07");
   const unsigned = await revocationList({ cert: root.cert, key: middle.key }, [leaf]);
   assert.equal(accepts([leaf], [root], [unsigned, await revocationList(root, [])]), true);
@@ -71,7 +71,7 @@ test("revocation: a list that the CA did not sign counts only where TLS would re
   assert.equal(refusal, "CRL_SIGNATURE_FAILURE");
 });
 
-test("revocation: a list's signer is recognized with each common algorithm", async () => {
+test("revocation: a CRL's signer is recognized with each common signature algorithm", async () => {
   const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 });
   const cases = [
     [rsa, { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" }],
@@ -111,7 +111,7 @@ test("revocation: serial numbers are compared as signed integers", async () => {
   }
 });
 
-test("revocation: every spelling of a serial number names the same certificate", () => {
+test("revocation: different notations of a serial number normalize to the same value", () => {
   const spellings = ["00:0A:F3", "0af3", "00", "-05", "FB", "-80", "-81", "", "0x1", "1-"];
   assert.deepEqual(
     spellings.map((text) => plainSerial(text)),
@@ -126,7 +126,7 @@ function twinOfMiddle(days: readonly [number, number], issuer = root): Promise<S
 
 const MIDDLE_REVOKED = [await revocationList(root, [middle]), await revocationList(middle, [])];
 
-test("trust: a CA's certificate that is not valid now does not stand in for its revoked one", async () => {
+test("trust: an expired or future CA certificate does not substitute for the same CA's revoked certificate", async () => {
   const leaf = await leafOf(middle, "07");
   for (const twin of [await twinOfMiddle([-9, -2]), await twinOfMiddle([2, 9])]) {
     assert.equal(accepts([leaf], [root, twin, middle], []), true);
@@ -139,7 +139,7 @@ test("trust: a CA's certificate that is not valid now does not stand in for its 
   assert.equal(accepts([leaf], [expiredRoot, root, middle], []), true);
 });
 
-test("trust: a revoked CA does not vouch for itself through a CA that it signed", async () => {
+test("trust: a revoked CA does not regain trust by being cross-signed by its own subordinate CA", async () => {
   const below = await sign({ name: "below", isCa: true, issuer: middle });
   const cas = [root, middle, below, await twinOfMiddle([-1, 9], below)];
   const leaf = await leafOf(middle, "07");
@@ -188,7 +188,7 @@ test("trust: a connection closes when the last unrevoked certificate of its CA e
   assert.equal(state.isOpen, false);
 });
 
-test("trust: a certificate without basicConstraints vouches exactly where it does in a handshake", async () => {
+test("trust: an issuer without basicConstraints is accepted exactly when a TLS handshake accepts it", async () => {
   const roots = ["version1", "keyCertSign", "netscapeCa"] as const;
   for (const instead of [...roots, "nothing", "digitalSignature", undefined] as const) {
     const wanted = { name: "old", ...(instead === undefined ? {} : { instead }) };
@@ -209,7 +209,7 @@ test("trust: a certificate without basicConstraints vouches exactly where it doe
   }
 });
 
-test("trust: a node presents its CA's current certificate first, and no expired one", async () => {
+test("trust: a node's chain lists the currently valid CA certificate first and omits expired certificates", async () => {
   const leaf = await sign({ name: "n1", issuer: middle, uris: ["quorate://test/node/n1"] });
   const [expired, next] = [await twinOfMiddle([-9, -2]), await twinOfMiddle([2, 9])];
   const chain = leaf.cert + expired.cert + next.cert + middle.cert;

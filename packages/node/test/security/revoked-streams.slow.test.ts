@@ -54,7 +54,7 @@ async function changeThenPut(admin: RawClient, change: AccessChange, key: string
   assert.deepEqual(replies.map(verdictOf), ["ChangeAccessReply", "PutReply"]);
 }
 
-test("Rule 5: the entry that removes a right ends the watches that needed it, before any later event", async (t) => {
+test("Rule 5: revoking a permission cancels the watches that need it, before any later event is sent", async (t) => {
   const cluster = await UsersCluster.start(t, 1, { hasKey: true });
   const admin = await cluster.connect(ADMIN);
   const witness = await watch(admin, "a/");
@@ -143,7 +143,7 @@ test("Rule 5: enabling authentication ends anonymous streams, and their connecti
   assert.equal(await verdict(anonymous, getOf("a/later")), "GetReply");
 });
 
-test("Rule 6: a stream belongs to the user who opened it, and outlives other logins and unrelated changes", async (t) => {
+test("Rule 6: a stream keeps the user who opened it, despite later logins on the same connection", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const admin = await cluster.connect(ADMIN);
   await cluster.addUser("ann", { prefixes: ["a/"], password: "first" });
@@ -168,7 +168,7 @@ test("Rule 6: a stream belongs to the user who opened it, and outlives other log
   assert.deepEqual(keysOf(client, ofAnn), ["a/1"]);
 });
 
-test("Rule 5: a cut-off node serves only its older state by its older rights, and a snapshot ends the watch", async (t) => {
+test("Rule 5: a partitioned node serves old data under old permissions, until a snapshot brings the revocation", async (t) => {
   const settings = { allowFaults: true, snapshotLogBytes: 16_384, trailingEntries: 1 };
   const cluster = await UsersCluster.start(t, 3, settings);
   const shop = await cluster.addUser("shop", { prefixes: ["a/", "b/"] });

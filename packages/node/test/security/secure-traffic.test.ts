@@ -15,7 +15,7 @@ import { startNode } from "../../src/embedding/index.ts";
 import { leaderOf, localConfigs, startOne } from "../server/local-servers.ts";
 import { adminOf, connectWith, KEY, restarted, withCertificate } from "./secure-servers.ts";
 
-test("TLS only: a member rejoins by snapshot through ports full of silent sockets, and forwards", async (t) => {
+test("TLS only: a member rejoins by snapshot and forwards requests while idle sockets flood its peers' ports", async (t) => {
   const small = { snapshotLogBytes: 4096, trailingEntries: 1 };
   const configs = await Promise.all(
     (await localConfigs(t, 3)).map((config) => withCertificate({ ...config, ...small }, true)),
@@ -55,7 +55,7 @@ test("TLS only: a member rejoins by snapshot through ports full of silent socket
   assert.equal(forwarded.nodeId, "n2");
 });
 
-test("own CA: a new revocation list closes the connections that it names, and refuses their next", async (t) => {
+test("external CA: a new revocation list closes connections with revoked certificates and refuses reconnects", async (t) => {
   const [config] = await localConfigs(t, 1);
   const root = await sign({ name: "root", isCa: true });
   const node = await sign({ name: "n1", issuer: root, uris: ["quorate://test/node/n1"] });
@@ -90,7 +90,7 @@ test("own CA: a new revocation list closes the connections that it names, and re
   assert.equal((await kept.ask({ type: "Status" })).type, "StatusReply");
 });
 
-test("embedding: a member's client keeps working while only that member has the key", async (t) => {
+test("embedding: a member's client works while only that member has the cluster key", async (t) => {
   const folder = temporaryFolder(t);
   const ports = await freePorts(3);
   const members = Object.fromEntries(ports.map((port, at) => [`n${at + 1}`, `127.0.0.1:${port}`]));

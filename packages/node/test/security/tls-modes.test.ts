@@ -27,7 +27,7 @@ import {
 
 const TLS_REQUIRED = { tlsFailure: "tlsRequired" };
 
-test("modes: a plaintext cluster gets its certificates one node at a time, and then requires TLS", async (t) => {
+test("TLS modes: a plaintext cluster gets certificates one node at a time, and then requires TLS", async (t) => {
   const configs = await localConfigs(t, 3);
   const servers = await Promise.all(configs.map((config) => startOne(t, config)));
   await leaderOf(servers);
@@ -68,7 +68,7 @@ test("modes: a plaintext cluster gets its certificates one node at a time, and t
   }
 });
 
-test("modes: a restarted node enforces the flags from its first connection, and does not start without a certificate", async (t) => {
+test("TLS modes: a restarted node enforces TLS and authentication at once, and fails without a certificate", async (t) => {
   const [plain] = await localConfigs(t, 1);
   const config = await withCertificate(plain);
   const first = await startOne(t, config);
@@ -88,7 +88,7 @@ test("modes: a restarted node enforces the flags from its first connection, and 
   assert.deepEqual([securityOf(third).mode, securityOf(third).isAuthEnabled], ["required", false]);
 });
 
-test("modes: a leader with `secure` commits both flags, which outlast the setting", async (t) => {
+test("TLS modes: `secure` commits required TLS and authentication, which persist after the setting is removed", async (t) => {
   const [plain] = await localConfigs(t, 1);
   const first = await startOne(t, await withCertificate(plain, true));
   await assert.rejects(RawClient.connect(first.listenAddress), TLS_REQUIRED);
@@ -104,7 +104,7 @@ test("modes: a leader with `secure` commits both flags, which outlast the settin
   assert.deepEqual([mode, isAuthEnabled], ["required", true]);
 });
 
-test("modes: once TLS is required there is no fallback, and both sides say what to do", async (t) => {
+test("TLS modes: a TLS-only node and a plaintext node refuse each other, and both suggest --cluster-key", async (t) => {
   const [one, two] = await localConfigs(t, 2);
   const servers = [await startOne(t, await withCertificate(one, true)), await startOne(t, two)];
   const [secure, plain] = await Promise.all(
@@ -141,7 +141,7 @@ test("peers: an impostor's hello leaves no record, so the real member is admitte
   await leaderOf(servers);
 });
 
-test("rotation: connections survive a new CA, and those of the old one close when it is retired", async (t) => {
+test("key rotation: connections survive a new CA, and close when their own CA is retired", async (t) => {
   const [config] = await localConfigs(t, 1);
   const server = await startOne(t, withKey(config));
   const old = await connectWith(server, adminOf(KEY));
@@ -157,7 +157,7 @@ test("rotation: connections survive a new CA, and those of the old one close whe
   assert.deepEqual(securityOf(server).trusted, [rotated.signer.id]);
 });
 
-test("startup: the key of another cluster leaves no data directory behind", async (t) => {
+test("startup: a node given another cluster's key fails without creating a data directory", async (t) => {
   const [config] = await localConfigs(t, 1);
   await assert.rejects(startServer(withKey(config, await createClusterKey("other"))), ConfigError);
   assert.equal(existsSync(config.dataDirectory), false);

@@ -45,7 +45,7 @@ function leaderWith(address: string, answers: (address: string, nowMs: number) =
   return { keeper, state, proposed, runForAMinute };
 }
 
-test("addresses: one that works stays, despite short failures and pauses of the member, until it stops working", async () => {
+test("addresses: the leader replaces a member's address only after lasting failure, not brief outages or pauses", async () => {
   let isForwarded = true;
   const { proposed, runForAMinute } = leaderWith("proxy:1", (address, nowMs) => {
     const isPaused = nowMs > 5000 && nowMs < 30_000;
@@ -58,7 +58,7 @@ test("addresses: one that works stays, despite short failures and pauses of the 
   assert.deepEqual(proposed, [MOVE]);
 });
 
-test("addresses: one that was set ahead of a move stays until the member restarts", async () => {
+test("addresses: an address configured ahead of a member's move is kept until the member restarts", async () => {
   const { keeper, state, proposed, runForAMinute } = leaderWith(
     "future:1",
     (address) => address !== "future:1",

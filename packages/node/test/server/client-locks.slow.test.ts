@@ -27,7 +27,7 @@ async function queueOf(client: QuorateClient, name: string, length: number): Pro
   });
 }
 
-test("lock: one holder at a time, in the order in which they came, with growing tokens", async (t) => {
+test("lock: clients acquire the lock one at a time, in arrival order, with increasing fencing tokens", async (t) => {
   const clients = await clientsOf(t, 4);
   const [first] = clients;
   assert.ok(first !== undefined);
@@ -92,7 +92,7 @@ test("lock: a client that gives up or loses its lease is never told it has the l
   assert.equal(late.succeeded, false, "the holder before it writes nothing any more");
 });
 
-test("lock: other keys below its name, and locks with longer names, do not block it", async (t) => {
+test("lock: a lock is not blocked by other keys under its prefix or by locks with longer names", async (t) => {
   const [first, second] = await clientsOf(t, 2);
   assert.ok(first !== undefined && second !== undefined);
   const lease = await first.grantLease(60_000);
@@ -110,7 +110,7 @@ test("lock: other keys below its name, and locks with longer names, do not block
   await assert.rejects(first.lock("jobs", { timeoutMs: 100 }), { code: "timeout" });
 });
 
-test("lock: its holder learns that its key is gone, whatever the cause", async (t) => {
+test("lock: the holder's signal aborts when the lock key is deleted, is overwritten or loses its lease", async (t) => {
   const [holder, other] = await clientsOf(t, 2);
   assert.ok(holder !== undefined && other !== undefined);
   const causes = [
@@ -128,7 +128,7 @@ test("lock: its holder learns that its key is gone, whatever the cause", async (
   await Promise.all([once(lease.signal, "abort"), other.revokeLease(lease.id)]);
 });
 
-test("lock: of a client that is gone, it is free after its time", async (t) => {
+test("lock: a closed client's lock becomes free after its TTL", async (t) => {
   const [holder, next] = await clientsOf(t, 2);
   assert.ok(holder !== undefined && next !== undefined);
   const lock = await holder.lock("m", { ttlMs: 2000 });
@@ -138,7 +138,7 @@ test("lock: of a client that is gone, it is free after its time", async (t) => {
   assert.ok(taken.token > lock.token);
 });
 
-test("election: others see who leads, each value that it proclaims, and who follows it", async (t) => {
+test("election: an observer sees the leader, each proclaimed value and the leader's successor", async (t) => {
   const [first, second, observer] = await clientsOf(t, 3);
   assert.ok(first !== undefined && second !== undefined && observer !== undefined);
   assert.equal(await observer.leader("e"), null);
@@ -167,7 +167,7 @@ test("election: others see who leads, each value that it proclaims, and who foll
   await successor.resign();
 });
 
-test("lock: its name has at most 4,079 bytes", async (t) => {
+test("lock: a lock name is limited to 4,079 bytes", async (t) => {
   const [client] = await clientsOf(t, 1);
   assert.ok(client !== undefined);
   await (await client.lock("n".repeat(4079))).release();

@@ -17,7 +17,7 @@ async function changesUntil(watch: Watch, lastKey: string): Promise<string[]> {
   return told;
 }
 
-test("client: a watch tells each change once while every node is restarted under a writer (etcd #17247)", async (t) => {
+test("client: a watch delivers each change exactly once during a rolling restart under writes (etcd #17247)", async (t) => {
   const configs = await localConfigs(t, 3);
   const servers = await Promise.all(configs.map((config) => startOne(t, config)));
   await leaderOf(servers);
@@ -55,7 +55,7 @@ test("client: a watch tells each change once while every node is restarted under
   assert.ok(written.length > 10, `only ${written.length} changes`);
 });
 
-test("client: a range in many parts is of one revision, and sorted as etcd does", async (t) => {
+test("client: a paginated range reads a single revision, and results are sorted as in etcd", async (t) => {
   const servers = await startServers(t, 1);
   const client = new QuorateClient({
     endpoints: servers.map((one) => one.status().address),
@@ -107,7 +107,7 @@ test("client: a range in many parts is of one revision, and sorted as etcd does"
   await assert.rejects(client.list("k", { revision: revision + 9 }), { code: "futureRevision" });
 });
 
-test("client: a node that stops sends its idle watches their revision", async (t) => {
+test("client: a stopping node sends the current revision to its idle watches", async (t) => {
   const [server] = await startServers(t, 1);
   const client = await RawClient.connect(server.listenAddress);
   const range = { key: bytes("idle"), rangeEnd: bytes(""), startRevision: 0, minRevision: 0 };

@@ -7,7 +7,7 @@ import { createLogger } from "../../src/reports/log.ts";
 import { startServer } from "../../src/server/server.ts";
 import { leaderOf, localConfigs } from "./local-servers.ts";
 
-test("server: a start that cuts a damaged log says so in its own log", async (t) => {
+test("server: a node logs a warning when it truncates a damaged Raft log at startup", async (t) => {
   const [made] = await localConfigs(t, 1);
   const first = await startServer(made);
   await leaderOf([first]);

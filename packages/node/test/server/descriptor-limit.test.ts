@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connectionsWithin } from "../../src/server/descriptor-limit.ts";
 
-test("connectionsWithin: leaves the node its own descriptors, and lets some in whatever the limit", () => {
+test("connectionsWithin: reserves file descriptors for the node, but always allows some connections", () => {
   assert.equal(connectionsWithin(4096, 1_048_576), 4096);
   assert.equal(connectionsWithin(4096, null), 4096, "the system does not tell");
   assert.ok(connectionsWithin(4096, 1024) <= 1024 - 100);

@@ -87,7 +87,7 @@ const put = (value: string) => ({ type: "Put", key: bytes("k"), value: bytes(val
 const failureOf = (reply: ClientReply) =>
   reply.type === "ErrorReply" ? [reply.code, reply.outcome] : reply.type;
 
-test("forwarding: a follower redirects until the client enables it, and then writes once, in order", async (t) => {
+test("forwarding: a follower redirects writes until the client enables forwarding, then forwards them in order", async (t) => {
   const { leader, follower } = await startCluster(t);
   const client = await rawClient(t, follower, false);
   assert.deepEqual(failureOf(await client.ask(put("refused"))), ["notLeader", "notApplied"]);
@@ -106,7 +106,7 @@ test("forwarding: a follower redirects until the client enables it, and then wri
   assert.equal(leader.status().revision, 600);
 });
 
-test("forwarding: every request for the leader gets the leader's kind of reply at a follower", async (t) => {
+test("forwarding: every leader-only request gets the same reply type from a follower as from the leader", async (t) => {
   const outcomes = async (at: "leader" | "follower") => {
     const client = await rawClient(t, (await startCluster(t))[at]);
     const types = Object.entries(CLIENT_REQUESTS)
@@ -148,7 +148,7 @@ test("forwarding: a follower that is cut off from the leader forwards nothing", 
   assert.equal(leader.status().revision, 1);
 });
 
-test("forwarding: the connection to the leader closes with the caller's", async (t) => {
+test("forwarding: a follower closes its forwarding connection to the leader when the client disconnects", async (t) => {
   const { leader, follower } = await startCluster(t);
   const client = await rawClient(t, follower);
   await client.ask(put("1"));
@@ -159,7 +159,7 @@ test("forwarding: the connection to the leader closes with the caller's", async 
   await eventually("no client", () => (leader.status().clientConnections === 0 ? true : undefined));
 });
 
-test("forwarding: a client behind a load balancer writes, locks and reads statuses across a leader's loss", async (t) => {
+test("forwarding: a client behind a load balancer keeps writing and holds its lock when the leader stops", async (t) => {
   const { leader, follower, other } = await startCluster(t);
   const client = await balancedClient(t, () => follower);
   await client.put("a", "1");
@@ -189,7 +189,7 @@ test("forwarding: a read is retried at the same endpoint when the load balancer'
   assert.equal((await read).found?.version, 1);
 });
 
-test("forwarding: a client leaves a partitioned node for the load balancer's next choice", async (t) => {
+test("forwarding: a client reconnects through the load balancer when its node is partitioned", async (t) => {
   const { leader, follower, other } = await startCluster(t);
   const choices = [follower];
   const client = await balancedClient(t, () => choices.shift() ?? other);
@@ -199,7 +199,7 @@ test("forwarding: a client leaves a partitioned node for the load balancer's nex
   assert.equal((await client.get("a")).found?.version, 2);
 });
 
-test("forwarding: a client returns to the leader once it can reach it", async (t) => {
+test("forwarding: a client sends directly to the leader once the leader becomes reachable", async (t) => {
   const { leader, follower, other } = await startCluster(t);
   let isOpen = false;
   const client = await balancedClient(

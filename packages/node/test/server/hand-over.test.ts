@@ -80,7 +80,7 @@ function leave({ bench }: LedPair): { isOver: boolean } {
 }
 
 // Rules: 61
-test("handOver: a target that is slow to take over is asked again (Diss. §3.10)", async () => {
+test("handOver: TimeoutNow is sent again if the transfer target is slow to campaign (Diss. §3.10)", async () => {
   const pair = new LedPair();
   const leaving = leave(pair);
   await pair.runUntil(() => pair.asked === 2);
@@ -99,7 +99,7 @@ test("handOver: a target that is slow to take over is asked again (Diss. §3.10)
   assert.equal(pair.asked, 2);
 });
 
-test("handOver: a leader that hears nobody waits for one election timeout", async () => {
+test("handOver: a leader that gets no replies gives up the transfer after one election timeout", async () => {
   const pair = new LedPair();
   const { bench } = pair;
   const begunMs = bench.process.nowMs();
@@ -113,7 +113,7 @@ test("handOver: a leader that hears nobody waits for one election timeout", asyn
   assert.ok(tookMs <= TRY_MS + 3 * TICK_MS, `${tookMs} ms`);
 });
 
-test("handOver: gives up after its tries, and leads on", async () => {
+test("handOver: the leader gives up after the maximum number of attempts and stays leader", async () => {
   const pair = new LedPair();
   const leaving = leave(pair);
   await pair.runUntil(() => leaving.isOver);
@@ -121,7 +121,7 @@ test("handOver: gives up after its tries, and leads on", async () => {
   assert.equal(pair.bench.driver.view().role, "leader");
 });
 
-test("handOver: waits for the end of a transfer that is under way, then asks itself", async () => {
+test("handOver: the leader waits for a transfer in progress to end before starting its own", async () => {
   const pair = new LedPair();
   pair.bench.driver.transferLeadership("n2", () => {});
   const leaving = leave(pair);
@@ -130,7 +130,7 @@ test("handOver: waits for the end of a transfer that is under way, then asks its
   await pair.runUntil(() => leaving.isOver);
 });
 
-test("handOver: a leader without peers has nobody to ask", async () => {
+test("handOver: a leader without peers starts no leadership transfer", async () => {
   const bench = new Bench(["n1"]);
   bench.leadAlone();
   await handOver(optionsOf(bench));

@@ -53,7 +53,7 @@ function nodeIn({ store, inboundOf, recheck, readIndex, ...options }: Situation)
   return node;
 }
 
-test("handshakes: a server of another lineage is sent nothing, and costs its namesake no connection", async () => {
+test("handshakes: a server of another lineage is refused, and the real member with the same name stays connected", async () => {
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: `${id}-data` }));
   const origin = { id: "o", founders };
@@ -72,7 +72,7 @@ test("handshakes: a server of another lineage is sent nothing, and costs its nam
   assert.equal(validate(helloOfN2("n2-data", "o")), null);
 });
 
-test("handshakes: the first entries make an empty log one of their sender's lineage", () => {
+test("handshakes: a node with an empty log adopts the lineage of the first leader that sends AppendEntries", () => {
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   let lastLogIndex = 0;
   let origin = "ours";
@@ -100,7 +100,7 @@ test("handshakes: the first entries make an empty log one of their sender's line
   assert.equal(handshakes.hello("n2", false).origin, "ours", "once and for all");
 });
 
-test("handshakes: a node whose log was cut by damage may not know who leads today", async () => {
+test("handshakes: a node whose damaged log was truncated admits a peer that is not in its configuration", async () => {
   const { origin: _, ...stranger } = { ...helloOfN2("n2-data", ""), configurationIndex: 9 };
   const answerWith = async (voteFloor: RaftView["voteFloor"]): Promise<string> => {
     const configuration = configurationOf({ voters: ["n1"] });
@@ -147,7 +147,7 @@ function continuedAt(revision: number, more: Partial<Hello> = {}): Partial<Hello
   return { bootId: "copy", standing: STANDING, epochs, revision, ...more };
 }
 
-test("handshakes: a peer with a forked lineage is neither admitted nor excluded", async () => {
+test("handshakes: a peer with a forked lineage is refused, but no permanent exclusion is recorded", async () => {
   const { rows, restart, replyTo } = witnessOfN2();
   assert.equal(await replyTo(continuedAt(9)), "wrongIncarnation", "reverted, but nothing was lost");
   const before = new Map(rows);
@@ -162,7 +162,7 @@ test("handshakes: a peer with a forked lineage is neither admitted nor excluded"
   assert.equal(participation.exclusion, null);
 });
 
-test("handshakes: a node stops only if the other lineage has a leader, and its own has no quorum", async () => {
+test("handshakes: after a fork, a node stops only if the other side has a leader and its own side has no quorum", async () => {
   const stopsAt = async (hello: Partial<Hello>, options: Situation = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = witnessOfN2({ clock, ...options });
@@ -178,7 +178,7 @@ test("handshakes: a node stops only if the other lineage has a leader, and its o
   assert.equal(await stopsAt({ hasLeader: true }, { readIndex }), "");
 });
 
-test("handshakes: a node that catches up beyond a fork disconnects the peer on its other side", async () => {
+test("handshakes: a node that catches up past a fork point disconnects a peer on the other branch", async () => {
   const clock = new SimClock();
   const store = { epochs: [FIRST_EPOCH], revision: 8 };
   const closed: unknown[] = [];
@@ -200,7 +200,7 @@ test("handshakes: a node that catches up beyond a fork disconnects the peer on i
   assert.deepEqual(forks, [], "only a new hello shows whether n2 still has a leader");
 });
 
-test("handshakes: the refusal of a copy that runs an earlier release outlasts its restarts", async () => {
+test("handshakes: a cloned node on an earlier release stays refused after it restarts", async () => {
   const { rows, replyTo } = witnessOfN2();
   for (const bootNumber of [3, 4, 5]) {
     assert.equal(await replyTo({ bootNumber, bootId: `copy-${bootNumber}` }), "wrongIncarnation");
@@ -210,7 +210,7 @@ test("handshakes: the refusal of a copy that runs an earlier release outlasts it
   assert.equal(await replyTo({ bootNumber: 5, bootId: "downgraded" }), "admitted");
 });
 
-test("handshakes: an original that runs an earlier release may restart after its clone was refused", async () => {
+test("handshakes: a node on an earlier release is readmitted after a restart although its clone was refused", async () => {
   const remoteHello = { ...helloOfN2("n2-data", "o"), bootId: "original" };
   const inbound = [{ remoteHello, confirmAlive: () => Promise.resolve(true) }];
   const { replyTo } = witnessOfN2({ inboundOf: () => inbound });
@@ -219,7 +219,7 @@ test("handshakes: an original that runs an earlier release may restart after its
   assert.equal(await replyTo({ bootNumber: 4, bootId: "next" }), "admitted");
 });
 
-test("handshakes: the largest hello keeps the newest epochs that fit, which still show a fork", async () => {
+test("handshakes: a maximum-size hello keeps the newest epochs that fit, and forks are still detected", async () => {
   const long = (start: string): string => start.padEnd(64, "x");
   const [nodeId, peerId, clusterId, host] = [long("n1"), long("n2"), long("c"), "h".repeat(253)];
   const big = 2 ** 40;

@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { test } from "node:test";
 import { saveLastTrace } from "../../src/server/last-trace.ts";
 
-test("a node that crashes again and again leaves its first trace and its latest", (t) => {
+test("a node that crashes repeatedly keeps only its first and its latest trace file", (t) => {
   const incarnation = randomUUID();
   const paths = ["first", "second", "third"].map(
     (text) => saveLastTrace({ trace: () => ({ incarnation, lines: Buffer.from(text) }) }) ?? "",

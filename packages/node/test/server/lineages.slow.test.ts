@@ -100,7 +100,7 @@ const add = (id: string, address: string): MembersChange => ({
 });
 
 // Rules: 38
-test("a server that was added before it was started, and then comes with a past, stays out of it", async (t) => {
+test("a server that is added while down and then starts with another cluster's data is refused", async (t) => {
   const place = new Place(t);
   const one = await place.alone("n1", "blue");
   const two = await place.alone("n2", "red");
@@ -124,7 +124,7 @@ test("a server that was added before it was started, and then comes with a past,
   );
 });
 
-test("a server with an empty log is added, and knows the origin of its lineage from then on", async (t) => {
+test("a server with an empty log can be added, becomes a voter and serves the cluster's data", async (t) => {
   const place = new Place(t);
   const one = await place.alone("n1", "blue");
   const two = await place.start(await place.config("n2", "join"));
@@ -137,7 +137,7 @@ test("a server with an empty log is added, and knows the origin of its lineage f
 });
 
 // Rules: 38
-test("a server with data of its own is not added, and nothing is written for it", async (t) => {
+test("adding a server that has another cluster's data fails and leaves the configuration unchanged", async (t) => {
   const place = new Place(t);
   const one = await place.alone("n1", "blue");
   const two = await place.alone("n2", "red");
@@ -156,7 +156,7 @@ test("a server with data of its own is not added, and nothing is written for it"
 });
 
 // Rules: 38
-test("majorities that formed across two new clusters through a wrong address never merge", async (t) => {
+test("when a wrong address mixes the nodes of two new clusters, the resulting majorities never share entries", async (t) => {
   const place = new Place(t);
   const ports = await freePorts(6);
   const names = ["n1", "n2", "n3"];
@@ -216,7 +216,7 @@ test("majorities that formed across two new clusters through a wrong address nev
 });
 
 // Rules: 38
-test("a server that was added before it was started stays out with entries of a cluster without an origin", async (t) => {
+test("a server that is added while down is refused if it has entries from another, partly bootstrapped cluster", async (t) => {
   const place = new Place(t);
   const one = await place.alone("n1", "blue");
   const names = ["n2", "n3", "n4"];
@@ -239,7 +239,7 @@ test("a server that was added before it was started stays out with entries of a 
 });
 
 // Rules: 38
-test("a cluster whose members are wiped and bootstrapped anew one after the other is a cluster again", async (t) => {
+test("members that are wiped and bootstrapped again one at a time form a new cluster", async (t) => {
   const place = new Place(t);
   const names = ["n1", "n2", "n3"];
   const ports = await freePorts(3);

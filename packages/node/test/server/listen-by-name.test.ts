@@ -76,7 +76,7 @@ class Scene extends SimulatedNetwork {
   }
 }
 
-test("own name: a start waits while it does not resolve, or resolves to another machine", async (t) => {
+test("listen by hostname: startup waits while the name does not resolve, or resolves to another machine", async (t) => {
   const scene = new Scene(t);
   const opened = scene.port.open();
   await scene.logged(/cannot listen at own.test:0 yet: the name does not resolve/u);
@@ -88,7 +88,7 @@ test("own name: a start waits while it does not resolve, or resolves to another 
   await scene.requireReachable("127.0.0.1");
 });
 
-test("own name: the wait ends after 30 s, with one warning and an error of its own", async (t) => {
+test("listen by hostname: a name that does not resolve for 30 s causes one warning and an OwnNameError", async (t) => {
   const scene = new Scene(t);
   const failed = assert.rejects(scene.port.open(), OwnNameError);
   await scene.run(32_000);
@@ -97,7 +97,7 @@ test("own name: the wait ends after 30 s, with one warning and an error of its o
 });
 
 test(
-  "own name: on loopback, the node also listens towards a member on another machine",
+  "listen by hostname: if the name resolves to loopback, the node also listens where remote peers can reach it",
   { skip },
   async (t) => {
     const scene = new Scene(t);
@@ -114,12 +114,16 @@ test(
   },
 );
 
-test("own name: an address that it gains later is listened at", { skip }, async (t) => {
-  const scene = new Scene(t);
-  scene.record = ["127.0.0.1"];
-  await scene.port.open();
-  await scene.run(1000);
-  scene.record = [OWN ?? ""];
-  await scene.logged(/also listening at .*: own.test resolves to it/u);
-  await scene.requireReachable(OWN ?? "");
-});
+test(
+  "listen by hostname: the node also listens on an address that its name resolves to later",
+  { skip },
+  async (t) => {
+    const scene = new Scene(t);
+    scene.record = ["127.0.0.1"];
+    await scene.port.open();
+    await scene.run(1000);
+    scene.record = [OWN ?? ""];
+    await scene.logged(/also listening at .*: own.test resolves to it/u);
+    await scene.requireReachable(OWN ?? "");
+  },
+);

@@ -140,7 +140,7 @@ test("members: a server may be added before it is started", async (t) => {
   await eventually("n4 to vote", () => (votersOf(n4) === "n1 n2 n3 n4" ? true : undefined));
 });
 
-test("members: a dry run tells the steps and the votes, and changes nothing", async (t) => {
+test("members: a dry run lists the steps and the quorum before and after, and changes nothing", async (t) => {
   const cluster = await startCluster(t);
   const before = cluster.leader.status().configurationIndex;
   const id = followerOf(cluster).status().nodeId;
@@ -157,7 +157,7 @@ test("members: a dry run tells the steps and the votes, and changes nothing", as
   assert.equal(cluster.leader.status().configurationIndex, before);
 });
 
-test("members: what cannot be meant is refused with its reason", async (t) => {
+test("members: an invalid membership change is refused with the reason", async (t) => {
   const cluster = await startCluster(t);
   const messageOf = async (wanted: MembersChange): Promise<string> => {
     const reply = await change(t, cluster.servers, wanted);
@@ -176,7 +176,7 @@ test("members: what cannot be meant is refused with its reason", async (t) => {
 });
 
 // Rules: S26
-test("members: a removed node is told, retires, answers nothing, and its id never comes back", async (t) => {
+test("members: a removed node retires and refuses reads, and its id cannot be reused", async (t) => {
   const cluster = await startCluster(t);
   const removed = followerOf(cluster);
   const { nodeId: id, address } = removed.status();
@@ -195,7 +195,7 @@ test("members: a removed node is told, retires, answers nothing, and its id neve
   assert.match(back.message, /was a member before, and names cannot be reused/u);
 });
 
-test("members: a node that was removed while it was down hears of it from whoever it calls", async (t) => {
+test("members: a node that was removed while down learns of its removal when it reconnects", async (t) => {
   const cluster = await startCluster(t);
   const removed = followerOf(cluster);
   const config = { ...configOf(cluster, removed), bootstrap: false };
@@ -212,7 +212,7 @@ test("members: a node that was removed while it was down hears of it from whoeve
   assert.equal(get.code, "notMember");
 });
 
-test("members: another takes the place of one that is gone, in one step", async (t) => {
+test("members: a single replace request swaps a stopped member for a new node", async (t) => {
   const cluster = await startCluster(t);
   const gone = followerOf(cluster);
   const { nodeId: id } = gone.status();
@@ -228,7 +228,7 @@ test("members: another takes the place of one that is gone, in one step", async 
   );
 });
 
-test("identity: a node whose directory was wiped is refused by all, and says so (Diss. §3.8)", async (t) => {
+test("identity: a node with a wiped directory is refused by all peers, and its status shows why (Diss. §3.8)", async (t) => {
   const cluster = await startCluster(t);
   const lost = followerOf(cluster);
   const config = configOf(cluster, lost);
@@ -272,7 +272,7 @@ test("identity: a node that was restored from an older copy of its directory is 
   }
 });
 
-test("members: a node that moves to another address is found there", async (t) => {
+test("members: a stopped node's address changes only with force, and the node rejoins at the new address", async (t) => {
   const cluster = await startCluster(t);
   const mover = followerOf(cluster);
   const before = configOf(cluster, mover);
@@ -292,7 +292,7 @@ test("members: a node that moves to another address is found there", async (t) =
   assert.equal(addressOf(cluster.leader, before.nodeId), address);
 });
 
-test("members: a node that moves first is met there, and its address follows without force", async (t) => {
+test("members: the address of a node that has already moved can be updated without force", async (t) => {
   const cluster = await startCluster(t);
   const mover = followerOf(cluster);
   const before = configOf(cluster, mover);
@@ -308,7 +308,7 @@ test("members: a node that moves first is met there, and its address follows wit
   assert.equal(addressOf(await leaderOf(servers), before.nodeId), address);
 });
 
-test("members: a whole cluster that moves is found where its nodes are told that the others are", async (t) => {
+test("members: after all nodes move, they find each other through an updated initial-cluster setting", async (t) => {
   const cluster = await startCluster(t);
   // From now on the configuration has addresses: those of before.
   for (const { nodeId: id, advertiseAddress } of cluster.configs) {
@@ -332,7 +332,7 @@ test("members: a whole cluster that moves is found where its nodes are told that
 });
 
 // Rules: 63
-test("members: no member gets the address of another, by no means", async (t) => {
+test("members: a member cannot be given another member's address, even with force", async (t) => {
   const cluster = await startCluster(t);
   const [a, b] = cluster.servers.filter((server) => server !== cluster.leader);
   assert.ok(a !== undefined && b !== undefined);
@@ -354,7 +354,7 @@ test("members: no member gets the address of another, by no means", async (t) =>
 });
 
 // Rules: 64
-test("members: a wrong address that was forced while one of three is down is taken back", async (t) => {
+test("members: a forced wrong address can be corrected while one of three members is down", async (t) => {
   const cluster = await startCluster(t);
   const [down, wrong] = cluster.servers.filter((server) => server !== cluster.leader);
   assert.ok(down !== undefined && wrong !== undefined);

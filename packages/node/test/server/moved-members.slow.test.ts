@@ -43,7 +43,7 @@ async function change(servers: readonly QuorateServer[], wanted: MembersChange):
   await client.changeMembers(wanted);
 }
 
-test("addresses: a member that restarts elsewhere gets its new address, each time", async (t) => {
+test("addresses: the configuration is updated each time a member restarts at a new address", async (t) => {
   const [configs, servers] = await startThree(t);
   for (const address of await freeAddresses(2)) {
     await servers.pop()?.stop();
@@ -52,7 +52,7 @@ test("addresses: a member that restarts elsewhere gets its new address, each tim
   }
 });
 
-test("addresses: when all members move, two of them by a swap, the configuration follows", async (t) => {
+test("addresses: the configuration is updated when all members move, even if two swap addresses", async (t) => {
   const [configs, servers] = await startThree(t);
   const [first = "", second = "", third = ""] = servers.map(({ listenAddress }) => listenAddress);
   // Founders have no addresses in their configuration before its first change.
@@ -68,7 +68,7 @@ test("addresses: when all members move, two of them by a swap, the configuration
   await allAgreeOnAddresses(moved);
 });
 
-test("addresses: a lost member is replaced at its own address, and then its replacement", async (t) => {
+test("addresses: a lost member can be replaced by a new node at the same address, twice in a row", async (t) => {
   const [configs, servers] = await startThree(t);
   const address = servers[2]?.listenAddress ?? "";
   const config = at(configs[2], address);

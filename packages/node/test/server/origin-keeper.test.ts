@@ -27,7 +27,7 @@ function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): O
 }
 
 // Rules: 38
-test("origin: a leader mints it once every member, learners too, is heard to read it", () => {
+test("cluster origin: the leader creates the origin id only once all voters and learners support it", () => {
   assert.deepEqual(mintedWith({}), []);
   assert.deepEqual(mintedWith({ n2: READS }), []);
   assert.deepEqual(mintedWith({ n2: READS, n3: { ...READS, capabilities: [] } }), []);
@@ -40,12 +40,12 @@ test("origin: a leader mints it once every member, learners too, is heard to rea
   );
 });
 
-test("origin: one that a member remembers is taken again, after all others went back a release", () => {
+test("cluster origin: the leader reuses an origin id that a member kept while the others were downgraded", () => {
   const [origin] = mintedWith({ n2: READS, n3: { ...READS, origin: "of old" } });
   assert.equal(origin?.id, "of old");
 });
 
-test("origin: only a leader mints one, and only one", () => {
+test("cluster origin: only a leader creates an origin id, and only if the cluster has none", () => {
   const answers = { n2: READS, n3: READS };
   assert.deepEqual(mintedWith(answers, { ...LEADER, role: "follower" }), []);
   const configuration = { ...VOTERS, origin: { id: "o", founders: [] } };

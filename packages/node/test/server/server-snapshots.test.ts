@@ -37,7 +37,7 @@ function compacting(config: NodeConfig | undefined): NodeConfig {
 }
 
 // Rules: S19
-test("server: compacts its log, and starts again from snapshot and rest (§7)", async (t) => {
+test("server: a node compacts its log, and restarts from the snapshot and the remaining entries (§7)", async (t) => {
   const configs = await localConfigs(t, 1);
   const config = compacting(configs[0]);
   const first = await startOne(t, config);
@@ -72,7 +72,7 @@ async function withForeignSnapshot(config: NodeConfig, content: Uint8Array): Pro
   await storage.close();
 }
 
-test("server: a snapshot of another version, or of another store, is refused with what helps", async (t) => {
+test("server: a snapshot of another format version or state machine fails startup and names a remedy", async (t) => {
   const preamble = (magic: number, version: number): Buffer => {
     const bytes = Buffer.alloc(PREAMBLE_BYTES);
     bytes.writeUInt32BE(magic, 0);

@@ -43,7 +43,7 @@ function followersOf(servers: readonly QuorateServer[], leader: QuorateServer): 
 }
 
 // Rules: S31
-test("server: one node leads itself, stores, and finds it all again after a restart", async (t) => {
+test("server: a single node elects itself, accepts writes and keeps them across a restart", async (t) => {
   const [config] = await localConfigs(t, 1);
   const first = await startOne(t, config);
   await leaderOf([first]);
@@ -78,7 +78,7 @@ test("server: one node leads itself, stores, and finds it all again after a rest
   reader.close();
 });
 
-test("server: a node that stopped in order, and starts alone, has what was committed", async (t) => {
+test("server: a cleanly stopped node that restarts without its peers serves stale reads of committed writes", async (t) => {
   const configs = await localConfigs(t, 3);
   const servers = await Promise.all(configs.map((config) => startOne(t, config)));
   const leader = await leaderOf(servers);
@@ -117,7 +117,7 @@ async function served(
 }
 
 // Rules: 47
-test("server: what the leader acknowledged is read linearizably on every node (Diss. §6.4)", async (t) => {
+test("server: a linearizable read on any node sees every acknowledged write (Diss. §6.4)", async (t) => {
   const servers = await startServers(t, 3);
   const lines = await Promise.all(servers.map((server) => RawClient.connect(server.listenAddress)));
   t.after(() => lines.forEach((line) => line.close()));
@@ -163,7 +163,7 @@ test("server: a follower refuses a write and names the leader and its address", 
 });
 
 // Rules: S33
-test("server: without a leader a stale read answers, a linearizable one says noLeader", async (t) => {
+test("server: without a leader, a stale read succeeds and a linearizable read fails with noLeader", async (t) => {
   const [config] = await localConfigs(t, 3);
   const alone = await startOne(t, config);
   const client = await RawClient.connect(alone.listenAddress);
@@ -178,7 +178,7 @@ test("server: without a leader a stale read answers, a linearizable one says noL
 });
 
 // Rules: 25
-test("server: sizes are checked before anything is proposed", async (t) => {
+test("server: key and value sizes are validated before a put is proposed", async (t) => {
   const [server] = await startServers(t, 1);
   const client = await RawClient.connect(server.listenAddress);
   const before = server.status().lastLogIndex;
@@ -196,7 +196,7 @@ test("server: sizes are checked before anything is proposed", async (t) => {
   client.close();
 });
 
-test("server: requests beyond the cap wait unread, and all are answered", async (t) => {
+test("server: pipelined requests beyond the in-flight limit are delayed, and all get a reply", async (t) => {
   const [server] = await startServers(t, 1);
   const client = await RawClient.connect(server.listenAddress);
   const count = 5000;
@@ -209,7 +209,7 @@ test("server: requests beyond the cap wait unread, and all are answered", async 
   client.close();
 });
 
-test("server: many large answers at once reach a client that reads", async (t) => {
+test("server: many concurrent reads of a large value all get their replies, in order", async (t) => {
   const [server] = await startServers(t, 1);
   const client = await RawClient.connect(server.listenAddress);
   const value = new Uint8Array(VALUE_MAX_BYTES).fill(7);
@@ -230,7 +230,7 @@ test("server: many large answers at once reach a client that reads", async (t) =
   client.close();
 });
 
-test("server: moving the leader answers with the new one, and refuses a stranger", async (t) => {
+test("server: MoveLeader replies with the new leader, and refuses a target that is not a member", async (t) => {
   const servers = await startServers(t, 3);
   const leader = await leaderOf(servers);
   const [target] = followersOf(servers, leader).map((server) => server.status().nodeId);
@@ -245,7 +245,7 @@ test("server: moving the leader answers with the new one, and refuses a stranger
   client.close();
 });
 
-test("server: a subscriber gets the state, its changes, each event once, and signs of life", async (t) => {
+test("server: a subscriber receives the node's state, state deltas, and each event once and in order", async (t) => {
   const [server] = await startServers(t, 1);
   const client = await RawClient.connect(server.listenAddress);
   const requestId = client.send({ type: "Subscribe", resume: null, stateRateMaxHz: 50 });
@@ -296,7 +296,7 @@ function deltaOf(reply: ClientReply): Readonly<Record<string, unknown>> | null {
 }
 
 // Rules: 37
-test("server: hellos for another cluster or node, or from a stranger, get a typed remedy", async (t) => {
+test("server: a handshake with the wrong cluster, node or sender is refused with a code and a remedy", async (t) => {
   const servers = await startServers(t, 3);
   const [server] = servers;
   assert.ok(server !== undefined);
@@ -346,7 +346,7 @@ test("server: hellos for another cluster or node, or from a stranger, get a type
   }
 });
 
-test("server: a leader that stops hands over first; the rest never miss it (Diss. §3.10)", async (t) => {
+test("server: a stopping leader transfers leadership first, so the term rises by only one (Diss. §3.10)", async (t) => {
   const servers = await startServers(t, 3);
   const leader = await leaderOf(servers);
   const { currentTerm } = leader.status();
@@ -403,11 +403,11 @@ async function stopLeaderUnderWrites(t: TestContext): Promise<boolean> {
   return true;
 }
 
-test("server: every write that is under way when the leader stops gets its true outcome", async (t) => {
+test("server: writes in flight when the leader stops are reported with the correct outcome", async (t) => {
   for (let tries = 1; !(await stopLeaderUnderWrites(t)); tries += 1) assert.ok(tries < 5);
 });
 
-test("server: an answer that waited has the bytes of the version that it names", async (t) => {
+test("server: a read reply delayed by backpressure carries the value of the version that it reports", async (t) => {
   const [server] = await startServers(t, 1);
   const writer = await RawClient.connect(server.listenAddress);
   const put = async (fill: number): Promise<void> => {
@@ -435,7 +435,7 @@ test("server: an answer that waited has the bytes of the version that it names",
   for (const client of [writer, reader]) client.close();
 });
 
-test("server: the inherited fields of a program's configuration count", async (t) => {
+test("server: configuration fields inherited from a prototype take effect", async (t) => {
   const [parsed] = await localConfigs(t, 1);
   const storeLimits = { ...STORE_LIMITS, maxBytes: 1_000_000 };
   const config = Object.create({ ...parsed, storeLimits, allowFaults: true }) as typeof parsed;
@@ -443,7 +443,7 @@ test("server: the inherited fields of a program's configuration count", async (t
   assert.deepEqual([storeMaxBytes, faultsAllowed], [1_000_000, true]);
 });
 
-test("server: a node that finds its own name keeps an inherited security setting", async (t) => {
+test("server: an auto-joining node without a name keeps a security setting inherited from a prototype", async (t) => {
   const [parsed] = await localConfigs(t, 1);
   const source = { kind: "clusterKey", path: `${parsed.dataDirectory}.missing`, names: [] };
   const config = { ...parsed, nodeId: "", autoJoin: true, bootstrap: false };
@@ -452,7 +452,7 @@ test("server: a node that finds its own name keeps an inherited security setting
   await assert.rejects(startServer(config, { signal }), /cluster-key/u);
 });
 
-test("server: reads that are taken back while they wait make room for what follows", async (t) => {
+test("server: cancelling queued reads frees capacity for later requests", async (t) => {
   let frozenMs: number | null = null;
   const clock = {
     nowMs: () => frozenMs ?? systemClock.nowMs(),
@@ -487,7 +487,7 @@ test("server: reads that are taken back while they wait make room for what follo
   client.close();
 });
 
-test("server: the storage does not hold on to the log that it read at the start", async (t) => {
+test("server: storage releases the log entries that it loaded at startup", async (t) => {
   const [config] = await localConfigs(t, 1);
   const first = await startOne(t, config);
   await leaderOf([first]);

@@ -23,7 +23,7 @@ function untilEntriesAreShared(client: RawClient): Promise<void> {
   return until("puts to share an entry", async () => new Set(await indexesOf(client)).size === 1);
 }
 
-test("writes share an entry of the log only where their client expects it", async (t) => {
+test("writes are batched into one log entry only for clients with the shared-entries capability", async (t) => {
   const [server] = await startServers(t, 1);
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const sharing = await RawClient.connect(server.listenAddress, hello);
@@ -71,7 +71,7 @@ for (const [name, failure] of [
   });
 }
 
-test("transactions share an entry in a new cluster", async (t) => {
+test("a new cluster batches concurrent transactions into one log entry", async (t) => {
   const [server] = await startServers(t, 1);
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const client = await RawClient.connect(server.listenAddress, hello);

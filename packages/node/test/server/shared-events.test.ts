@@ -37,7 +37,7 @@ function messagesFor(client: RawClient, count: number): Promise<WatchEvents[]> {
   });
 }
 
-test("watches of a connection share a message, but only if their client understands that", async (t) => {
+test("watches on one connection share an event message only if the client has that capability", async (t) => {
   const [address, writer] = await startWithClient(t);
   const hello = clientHello({ capabilities: [SHARED_EVENTS_CAPABILITY] });
   const sharing = await RawClient.connect(address, hello);
@@ -72,7 +72,7 @@ async function nextRecord(watch: Watch): Promise<StoredRecord> {
   return record;
 }
 
-test("a program that modifies its event changes no other watch's, and gets an ordinary record", async (t) => {
+test("mutating a record from a shared watch event does not affect the records of other watches", async (t) => {
   const [, client] = await startWithClient(t);
   const watches = [client.watch("k"), client.watch("k"), client.watch("k")] as const;
   await Promise.all(watches.map(({ opened }) => opened));
@@ -96,7 +96,7 @@ test("a program that modifies its event changes no other watch's, and gets an or
   assert.equal(JSON.stringify(frozen), JSON.stringify(listed));
 });
 
-test("records stay apart after a program has read the bytes of earlier ones", async (t) => {
+test("each watch still gets its own value buffer after the program has accessed earlier values", async (t) => {
   const [, client] = await startWithClient(t);
   const watches = [client.watch("k"), client.watch("k"), client.watch("k")] as const;
   await Promise.all(watches.map(({ opened }) => opened));
@@ -111,7 +111,7 @@ test("records stay apart after a program has read the bytes of earlier ones", as
   }
 });
 
-test("a watch that is not read, or that ends, holds up none that shares its messages", async (t) => {
+test("an unread or closed watch does not block other watches that share its event messages", async (t) => {
   const [, client] = await startWithClient(t);
   const [ending, unread, read] = [client.watch("k"), client.watch("k"), client.watch("k")];
   const [first] = await Promise.all([ending.opened, unread.opened, read.opened]);

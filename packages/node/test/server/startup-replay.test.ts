@@ -16,7 +16,7 @@ function linesOfReplay(entryMs: number): string[] {
   return lines;
 }
 
-test("replay: only a slow one is logged, once while it runs and once at its end", () => {
+test("startup: only a slow log replay is logged, once while it runs and once when it ends", () => {
   assert.deepEqual(linesOfReplay(50), []);
   assert.deepEqual(linesOfReplay(200), [
     "replaying 20 log entries before connecting to peers; a restart would begin again",

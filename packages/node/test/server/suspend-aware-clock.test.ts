@@ -6,7 +6,7 @@ import { systemClock } from "../../src/server/system-clock.ts";
 import { Machine } from "./sim-machine.ts";
 
 // Rules: 48
-test("SuspendAwareClock: counts the time that the machine slept, at the first look, and once", () => {
+test("SuspendAwareClock: time spent suspended is added exactly once, at the first reading after resume", () => {
   const machine = new Machine();
   const beganMs = machine.clock.nowMs();
   machine.pass(100);
@@ -20,7 +20,7 @@ test("SuspendAwareClock: counts the time that the machine slept, at the first lo
   assert.ok(machine.clock.nowMs() - awakeMs >= 2500, "the second time as well");
 });
 
-test("SuspendAwareClock: a process that is stopped meanwhile, or told in rough steps, jumps nowhere", () => {
+test("SuspendAwareClock: neither a paused process nor coarse uptime readings make the clock jump", () => {
   const machine = new Machine();
   let before = machine.clock.nowMs();
   for (let step = 1; step < 2000; step += 1) {
@@ -35,14 +35,14 @@ test("SuspendAwareClock: a process that is stopped meanwhile, or told in rough s
   assert.ok(Math.abs(machine.clock.nowMs() - before - 5000) < 1e-6);
 });
 
-test("SuspendAwareClock: goes on as the monotonic clock does where no uptime can be read", () => {
+test("SuspendAwareClock: falls back to the monotonic clock if the uptime is unavailable", () => {
   const machine = new Machine();
   const clock = new SuspendAwareClock(machine.process, () => null);
   machine.sleep(5000);
   assert.equal(clock.nowMs(), machine.process.nowMs());
 });
 
-test("systemClock: runs with the machine's own, and never back", () => {
+test("systemClock: keeps up with real time and never goes backwards", () => {
   const firstMs = systemClock.nowMs();
   const beganMs = realTimeMs();
   let lastMs = firstMs;
@@ -55,7 +55,7 @@ test("systemClock: runs with the machine's own, and never back", () => {
   assert.ok(systemClock.nowMs() - firstMs >= passedMs);
 });
 
-test("systemClock: a delay keeps its fraction, which Node.js would drop", (t) => {
+test("systemClock: a fractional delay is rounded up, because Node.js would truncate it", (t) => {
   const { mock } = t.mock.method(globalThis, "setTimeout");
   systemClock.after(9.2, () => undefined).cancel();
   assert.equal(mock.calls[0]?.arguments[1], 10);

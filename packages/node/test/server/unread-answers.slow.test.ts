@@ -5,7 +5,7 @@ import { eventually } from "@quorate/testkit/eventually";
 import { startServers } from "./local-servers.ts";
 import { askForLarge, bytes, RawClient } from "./raw-client.ts";
 
-test("server: answers that nobody reads cost as much as their requests", async (t) => {
+test("server: clients that never read their large replies use little server memory", async (t) => {
   const [server] = await startServers(t, 1);
   const writer = await RawClient.connect(server.listenAddress);
   const value = new Uint8Array(VALUE_MAX_BYTES);

@@ -27,20 +27,20 @@ function guarded(entries: readonly LogEntry[] = []) {
   return { guard, calls, append };
 }
 
-test("upgrade guard: the directory has the format before it has the entry", () => {
+test("upgrade guard: the data directory's format is raised before the upgrade entry is persisted", () => {
   const { calls, append } = guarded();
   append({ ...OTHER, index: 4 });
   append(UPGRADE);
   assert.deepEqual(calls, ["persist", "peers need 7", "format of 7", "persist"]);
 });
 
-test("upgrade guard: a leader disconnects older peers before it sends the entry", () => {
+test("upgrade guard: a leader disconnects older peers before it sends the upgrade entry", () => {
   const { guard, calls } = guarded();
   guard.beforeSend({ type: "AppendEntries", entries: [UPGRADE] } as unknown as RaftMessage);
   assert.deepEqual(calls, ["peers need 7"]);
 });
 
-test("upgrade guard: older peers are refused after a restart, until the entry is replaced", () => {
+test("upgrade guard: older peers stay refused after a restart, until the upgrade entry is overwritten", () => {
   const earlier = [1, 2, 3, 4].map((index) => ({ ...OTHER, index }));
   const { guard, append } = guarded([...earlier, UPGRADE]);
   append({ ...OTHER, index: 6 });

@@ -28,7 +28,7 @@ function judge(
   return verdict.kind === "fine" ? ["fine", ...verdict.steps].join(": ") : verdict.code;
 }
 
-test("checkAddress: a member is reached where it answers itself, with the data that it has always had", () => {
+test("checkAddress: accepts an address where the member replies, unless its data was wiped or copied", () => {
   assert.equal(judge({}, {}), "fine");
   assert.equal(judge({}, { bootNumber: 4, bootId: "b4" }), "fine");
   for (const force of [false, true]) {
@@ -39,7 +39,7 @@ test("checkAddress: a member is reached where it answers itself, with the data t
 });
 
 // Rules: 63
-test("checkAddress: nobody gets the address of somebody else, not even by force", () => {
+test("checkAddress: refuses an address that belongs to another node, even with force", () => {
   for (const force of [false, true]) {
     for (const isNewcomer of [false, true]) {
       assert.equal(judge({ isNewcomer }, N3, force), "invalid");
@@ -53,13 +53,13 @@ test("checkAddress: nobody gets the address of somebody else, not even by force"
   );
 });
 
-test("checkAddress: a newcomer may get a silent address, a member only by force", () => {
+test("checkAddress: an unreachable address is accepted for a new node, but needs force for an existing member", () => {
   assert.equal(judge({}, NOBODY), "quorumAtRisk");
   assert.match(judge({}, NOBODY, true), /^fine: keep using n2's old address until it responds/u);
   assert.match(judge({ isNewcomer: true }, NOBODY), /^fine: wait for n2 to be started/u);
 });
 
-test("checkAddress: without an origin a newcomer shows first that it has no data, or is forced in", () => {
+test("checkAddress: in a cluster without an origin id, a new node must report an empty log or be forced in", () => {
   assert.equal(judge({ isNewcomer: true }, NOBODY, false, false), "quorumAtRisk");
   assert.match(judge({ isNewcomer: true }, NOBODY, true, false), /^fine: wait for n2/u);
   const empty = { ...N2, isEmpty: true };

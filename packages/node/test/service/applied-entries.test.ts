@@ -45,7 +45,7 @@ function read(after: Partial<LineagePosition> | null, data: Uint8Array = Buffer.
   };
 }
 
-test("ReadEntries returns the applied entries after a position, and none that is only appended", () => {
+test("ReadEntries returns the applied entries after a position, and no unapplied entries", () => {
   assert.deepEqual(read({ index: 17, term: 3 }).indexes, [18, 19, 20]);
   assert.equal(read({ index: 10 }).indexes.length, 10);
   const { indexes, applied } = read(null);
@@ -58,14 +58,14 @@ test("ReadEntries ends a reply with the entry that reaches its size limit", () =
   assert.deepEqual(read({}, Buffer.alloc(1_000_000)).indexes, [13, 14, 15, 16, 17]);
 });
 
-test("ReadEntries reports entries that have left the log, also from a forgotten epoch", () => {
+test("ReadEntries reports a compacted position, even if its epoch is no longer known", () => {
   for (const after of [{ index: 9 }, { index: 9, epochNumber: 4, epochId: 44 }]) {
     const { isCompacted, isForked, indexes } = read(after);
     assert.deepEqual([isCompacted, isForked, indexes], [true, false, []]);
   }
 });
 
-test("ReadEntries reports a fork, even if the index and term exist again", () => {
+test("ReadEntries reports a fork for a diverged position, even if the log has the same index and term", () => {
   for (const after of [
     { index: 21, term: 3 },
     { term: 3 },
@@ -80,7 +80,7 @@ test("ReadEntries reports a fork, even if the index and term exist again", () =>
   }
 });
 
-test("ReadEntries skips the read barrier only if the reply cannot end the log or report a fork", () => {
+test("ReadEntries skips the read barrier only for a valid position with more than one reply's worth of entries", () => {
   assert.equal(read({}, Buffer.alloc(1_500_000)).hasBacklog, true);
   for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
     assert.equal(read(after, Buffer.alloc(1_500_000)).hasBacklog, false, JSON.stringify(after));

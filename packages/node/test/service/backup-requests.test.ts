@@ -137,7 +137,7 @@ test("a backup that is not read for a minute is dropped, and the store frees its
   assert.throws(() => node.read(handle), { message: /not read for 60 s/u });
 });
 
-test("a slow reader is dropped before the history that it retains outgrows its limit", () => {
+test("a slowly read backup is aborted when the history that it retains reaches the limit", () => {
   const node = new Node({ historyBytes: 2048 * KIB });
   const handle = node.open();
   node.churn(60);
@@ -147,7 +147,7 @@ test("a slow reader is dropped before the history that it retains outgrows its l
   assert.ok(node.frees());
 });
 
-test("the history that a stalled backup retains is charged, and limited by the memory budget", () => {
+test("history retained by a stalled backup counts against the memory budget and is limited by it", () => {
   const node = new Node();
   const handle = node.open();
   const openedBytes = node.budget.usedBytes;
@@ -158,7 +158,7 @@ test("the history that a stalled backup retains is charged, and limited by the m
   assert.ok(node.frees());
 });
 
-test("a backup is dropped to make room for a smaller user, and refused while there is none", async () => {
+test("a backup is aborted to free memory for a lighter user, and is refused while the memory budget is full", async () => {
   const node = new Node();
   const handle = node.open();
   node.churn(300);
@@ -172,7 +172,7 @@ test("a backup is dropped to make room for a smaller user, and refused while the
   assert.ok(node.frees());
 });
 
-test("what a backup retains beyond the quota neither drops it nor delays writes", () => {
+test("history that a backup retains beyond the quota neither aborts the backup nor delays writes", () => {
   const limits = { ...STORE_LIMITS, maxBytes: 2048 * KIB };
   const node = new Node(limits);
   const quota = new StoreQuota(node.store.machine, limits, node.backups);
@@ -184,7 +184,7 @@ test("what a backup retains beyond the quota neither drops it nor delays writes"
   assert.equal(node.backups.retainedBytes, 0);
 });
 
-test("a backup belongs to its connection, and ends with it", () => {
+test("a backup can be read only on the connection that opened it, and is released when that connection closes", () => {
   const node = new Node();
   const other = contextOf();
   const handle = node.open();
@@ -221,7 +221,7 @@ test("only a complete, confirmed backup with a read barrier counts as the last b
   assert.equal(save(false, true, true), 201_000);
 });
 
-test("a backup that could not be restored is refused before its trailer", () => {
+test("a backup whose content could not be restored fails before its trailer is sent", () => {
   const node = new Node();
   const { machine } = node.store;
   // A planted bug: the writer leaves out one block.

@@ -137,7 +137,7 @@ test("batched transactions: a retry gets the first reply, in the same entry or a
   assert.deepEqual([leader.sizes, leader.store.revision], [[5, 2, 2], 2]);
 });
 
-test("batched transactions: not while a member may lack the feature", () => {
+test("batched transactions: transactions are not batched until every member supports batching them", () => {
   const leader = new Leader(3);
   const replies = leader.write([plainPut("a"), plainPut("b"), txn(create("a")), txn(create("c"))]);
   assert.deepEqual(leader.sizes, [2, 1, 1]);
@@ -156,28 +156,28 @@ const ALONE: Readonly<Record<string, Transaction>> = {
 };
 
 for (const [what, transaction] of Object.entries(ALONE)) {
-  test(`batched transactions: one that ${what} has its own entry, in its turn`, () => {
+  test(`batched transactions: a transaction that ${what} gets its own log entry, in order`, () => {
     const leader = new Leader();
     leader.write([plainPut("a"), txn(create("b")), txn(transaction), plainPut("a"), plainPut("b")]);
     assert.deepEqual(leader.sizes, [2, 1, 2]);
   });
 }
 
-test("batched transactions: one that exceeds an entry is refused, and its neighbours are not", () => {
+test("batched transactions: a transaction too large for a log entry is refused without affecting the others", () => {
   const leader = new Leader();
   const puts = ["1", "2", "3", "4", "5"].map((key) => put(bytes(key), new Uint8Array(1_000_000)));
   const replies = leader.write([txn(create("a")), txn(doing(...puts)), txn(create("b"))]);
   assert.deepEqual(replies.map(summaryOf), ["true at 1", "tooLarge notApplied", "true at 2"]);
 });
 
-test("batched transactions: an entry reads no more than one large transaction does", () => {
+test("batched transactions: a batch is split so that no entry has more reads than one large transaction", () => {
   const leader = new Leader();
   const reads = txn(doing(...Array.from({ length: 100 }, () => rangeAt("a", 0))));
   leader.write([reads, reads, reads, reads, reads]);
   assert.deepEqual(leader.sizes, [2, 2, 1]);
 });
 
-test("batched transactions: the log's readers see what they write", () => {
+test("batched transactions: their writes are visible to describeEntry and describeMissingWrite", () => {
   const leader = new Leader();
   leader.write([plainPut("a"), txn(create("b"))]);
   const data = leader.entries[0] ?? new Uint8Array(0);
@@ -191,7 +191,7 @@ test("batched transactions: the log's readers see what they write", () => {
   assert.equal(describeMissingWrite(bytes("c"), false, driver), null);
 });
 
-test("batched transactions: their layout is fixed, and holds no other command", () => {
+test("batched transactions: the encoding matches its golden bytes, and other command kinds are rejected", () => {
   const change = {
     kind: "txn",
     transaction: doing(),

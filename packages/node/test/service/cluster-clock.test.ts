@@ -64,7 +64,7 @@ class Member {
 }
 
 // Rules: 49
-test("ClusterClock: a new leader continues from the newest command, applied or not", () => {
+test("ClusterClock: a new leader continues from the newest command's timestamp, even if it is not yet applied", () => {
   const member = new Member();
   member.time.pass(900);
   member.heartbeat();
@@ -77,7 +77,7 @@ test("ClusterClock: a new leader continues from the newest command, applied or n
 });
 
 // Rules: 49
-test("ClusterClock: entries that replace a longer tail count from their own arrival", () => {
+test("ClusterClock: after the log's tail is overwritten, elapsed time counts from the new entries' arrival", () => {
   for (const lastLogIndex of [9, 10]) {
     const member = new Member();
     member.time.pass(900);
@@ -89,14 +89,14 @@ test("ClusterClock: entries that replace a longer tail count from their own arri
 });
 
 // Rules: 49
-test("ClusterClock: a leader is never further behind the store than the longest grace period", () => {
+test("ClusterClock: a leader's timestamps lag the store's time by at most the maximum grace period", () => {
   const member = new Member();
   member.lead();
   member.store.clusterTimeMs = 90_000;
   assert.equal(member.clock.stamp(2), 80_000);
 });
 
-test("ClusterClock: the grace period is twice the outage, and at most 10 s", () => {
+test("ClusterClock: the lease grace period is twice the length of the outage, and at most 10 s", () => {
   for (const [downMs, stampMs] of [
     [700, 50_700],
     [1000, 48_000],
@@ -141,7 +141,7 @@ test("ClusterClock: an outage begins with the leader's last message, not with th
   assert.equal(member.lead(), 50_000 - 2 * 1500);
 });
 
-test("ClusterClock: neither a new leader nor a restarted one brings a full allowance", () => {
+test("ClusterClock: a leader change or restart does not refill the budget for lease grace periods", () => {
   for (const [isRestarted, failovers, stampMs] of [
     [false, 2, 48_000],
     [false, 3, 50_750],
@@ -155,7 +155,7 @@ test("ClusterClock: neither a new leader nor a restarted one brings a full allow
   }
 });
 
-test("ClusterClock: once the allowance is used up, each stall of a leader counts as 750 ms", () => {
+test("ClusterClock: once the grace period budget is used up, each leader stall advances cluster time by 750 ms", () => {
   const member = new Member();
   member.lead();
   const stamps = Array.from({ length: 5 }, () => {
@@ -166,7 +166,7 @@ test("ClusterClock: once the allowance is used up, each stall of a leader counts
   assert.deepEqual(stamps, [46_000, 46_000, 46_000, 46_750, 47_500]);
 });
 
-test("ClusterClock: on a slow cluster, the round trip of a commit is no outage", () => {
+test("ClusterClock: in a slow cluster, a commit's round trip does not count as an outage", () => {
   const member = new Member({ messageDelayMs: 500 });
   const beganMs = member.lead();
   for (let index = 12; index < 22; index++) {

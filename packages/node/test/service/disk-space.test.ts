@@ -31,7 +31,7 @@ function spaceOf(freeMib: number, log = {}) {
   return { leader, node, space, seen, disk };
 }
 
-test("DiskSpace: frees space before the disk is short, once, and begins no snapshot that cannot fit", () => {
+test("DiskSpace: takes one snapshot to free space as the disk runs low, unless the snapshot would not fit", () => {
   for (const [freeMib, isShort, snapshots] of [
     [40, false, 0],
     [20, false, 1],
@@ -43,7 +43,7 @@ test("DiskSpace: frees space before the disk is short, once, and begins no snaps
   }
 });
 
-test("DiskSpace: deleted values count until a compaction at the revision of the delete", () => {
+test("DiskSpace: deleted values count towards the required space until the delete is compacted", () => {
   const { leader, space } = spaceOf(16.5);
   const { revision } = leader.do({ kind: "delete", key: bytes("large") });
   leader.clock.pass(1000);
@@ -53,7 +53,7 @@ test("DiskSpace: deleted values count until a compaction at the revision of the 
   assert.equal(space.isShort, false);
 });
 
-test("DiskSpace: the reserve is kept until the program that fills the disk has stopped", () => {
+test("DiskSpace: reserved space is released only after another program has stopped filling the disk", () => {
   const { leader, seen, disk } = spaceOf(100);
   for (const freeMib of [15, 10, 5, 0]) {
     disk.freeMib = freeMib;
@@ -64,13 +64,13 @@ test("DiskSpace: the reserve is kept until the program that fills the disk has s
   assert.equal(seen.isReserveHeld, false);
 });
 
-test("DiskSpace: a burst of writes cannot outrun the measurements", () => {
+test("DiskSpace: a burst of writes between two measurements is limited by the last measured free space", () => {
   const { space } = spaceOf(30);
   const admitted = Array.from({ length: 64 }, () => space.admit(MIB)).filter(Boolean);
   assert.equal(admitted.length, 11);
 });
 
-test("DiskSpace: under a disk quota, a failed snapshot makes the disk short, and is retried after a pause", () => {
+test("DiskSpace: a snapshot that hits a disk quota marks disk space as low, and is retried after a pause", () => {
   const { leader, space, seen } = spaceOf(500);
   space.ranOut();
   leader.clock.pass(4000);
@@ -79,13 +79,13 @@ test("DiskSpace: under a disk quota, a failed snapshot makes the disk short, and
   assert.deepEqual([space.isShort, seen.snapshots], [true, 1]);
 });
 
-test("DiskSpace: a leader's snapshot that does not fit makes the disk short", () => {
+test("DiskSpace: an incoming snapshot that does not fit is refused and marks disk space as low", () => {
   const { space } = spaceOf(100);
   assert.deepEqual([space.tryReceive(200 * MIB), space.isShort], [false, true]);
   assert.deepEqual([space.tryReceive(20 * MIB), space.isShort], [true, false]);
 });
 
-test("DiskSpace: a short disk offers half of its free space to the log", () => {
+test("DiskSpace: a node low on disk space offers half of its free space for log entries", () => {
   const { leader, space, disk } = spaceOf(10);
   const entries = [{ index: 1, term: 1, kind: "command", data: new Uint8Array(MIB - 32) }] as const;
   for (const windowMib of [5, 4, 3, 2, 1, 0, 0]) {
@@ -96,7 +96,7 @@ test("DiskSpace: a short disk offers half of its free space to the log", () => {
   }
 });
 
-test("DiskSpace: a log on its own file system needs the margin, but no room for a snapshot", () => {
+test("DiskSpace: a separate log file system needs the safety margin, but no space for a snapshot", () => {
   assert.equal(spaceOf(500, { logFreeBytes: 15 * MIB }).space.isShort, true);
   assert.equal(spaceOf(500, { logFreeBytes: 16 * MIB }).space.isShort, false);
 });

@@ -71,7 +71,7 @@ class Leader {
   }
 }
 
-test("early renewals: a keep-alive behind a backlog gets one reply, once it is committed", () => {
+test("early lease renewal: a keep-alive behind an apply backlog gets a single reply, as soon as it commits", () => {
   const leader = new Leader();
   leader.append(TICK);
   leader.renew(["1", "2"]);
@@ -80,7 +80,7 @@ test("early renewals: a keep-alive behind a backlog gets one reply, once it is c
   assert.deepEqual(leader.applyAll(), []);
 });
 
-test("early renewals: none if an entry ahead revokes the lease, or lets it expire", () => {
+test("early lease renewal: the reply waits for apply if an earlier entry revokes or expires the lease", () => {
   const leader = new Leader();
   leader.append({ kind: "leaseRevoke", leaseId: "1" });
   leader.renew(["1", "2"]);
@@ -91,7 +91,7 @@ test("early renewals: none if an entry ahead revokes the lease, or lets it expir
   assert.deepEqual([leader.commit(), leader.applyAll()], [[], ["2: 0"]]);
 });
 
-test("early renewals: none if another leader's entry has replaced the keep-alive", () => {
+test("early lease renewal: no reply is sent at commit if another leader's entry has replaced the keep-alive", () => {
   const leader = new Leader();
   leader.append(TICK);
   leader.renew(["1"]);
@@ -100,7 +100,7 @@ test("early renewals: none if another leader's entry has replaced the keep-alive
   assert.deepEqual(leader.commit(), []);
 });
 
-test("early renewals: none if the entries ahead may take away the sender's right", () => {
+test("early lease renewal: the reply waits for apply if earlier entries may remove the sender's permission", () => {
   const leader = new Leader();
   const change = (...changes: AccessChange[]): void =>
     leader.append({ kind: "changeAccess", changes });
@@ -129,7 +129,7 @@ test("early renewals: none if the entries ahead may take away the sender's right
   assert.deepEqual([leader.commit(), leader.applyAll()], [[], ["3: unauthenticated"]]);
 });
 
-test("early renewals: in generated backlogs, the replies are those that applying gives", () => {
+test("early lease renewal: in random backlogs, replies sent at commit equal the replies after apply", () => {
   const run = (seed: number, isEarly: boolean): { all: string[][]; early: number } => {
     const [random, leader] = [new SeededRandom(`${seed}`), new Leader()];
     const [all, anyLease] = [[] as string[][], (): LeaseId => String(1 + random.below(3))];

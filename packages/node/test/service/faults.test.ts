@@ -20,7 +20,7 @@ function refusedAs(code: string) {
   return (error: unknown): boolean => error instanceof RequestError && error.code === code;
 }
 
-test("SetFaults: is refused by a node that was not started for it, and changes nothing", async (t) => {
+test("SetFaults: a node started without --allow-faults refuses the request and changes nothing", async (t) => {
   const [server] = await startServers(t, 1);
   const client = new QuorateClient({ endpoints: [server.listenAddress] });
   t.after(() => client.close());
@@ -32,7 +32,7 @@ test("SetFaults: is refused by a node that was not started for it, and changes n
   assert.deepEqual(server.status().faults, []);
 });
 
-test("SetFaults: a leader that is cut off is replaced, and follows when the time is over (Raft §5.2)", async (t) => {
+test("SetFaults: a partitioned leader is replaced, and rejoins when the faults expire (Raft §5.2)", async (t) => {
   const configs = await localConfigs(t, 3);
   const servers: QuorateServer[] = await Promise.all(
     configs.map((config) => startOne(t, { ...config, allowFaults: true })),
@@ -57,7 +57,7 @@ test("SetFaults: a leader that is cut off is replaced, and follows when the time
   await leaderOf(servers);
 });
 
-test("SetFaults: rules that cannot be meant are refused as a whole", async (t) => {
+test("SetFaults: a request with an invalid rule or TTL is refused as a whole", async (t) => {
   const [config] = await localConfigs(t, 1);
   const server = await startOne(t, { ...config, allowFaults: true });
   // The client library would refuse some of them by itself.

@@ -65,7 +65,7 @@ function put(sizeBytes = 1): ClientRequest {
 
 const KEEP_ALIVE: ClientRequest = { type: "LeaseKeepAlive", requestId: 8, leaseId: "1" };
 
-test("forwarder: a write whose connection breaks is unknown, and is never sent again", async () => {
+test("forwarder: a write whose connection breaks has an unknown outcome, and is not resent", async () => {
   const { network, received, connections, results, forward } = await setUp();
   forward(put());
   await network.run(50);
@@ -75,7 +75,7 @@ test("forwarder: a write whose connection breaks is unknown, and is never sent a
   assert.equal(received.length, 1);
 });
 
-test("forwarder: a slow leader is waited for, until another node leads", async () => {
+test("forwarder: a write waits for a slow leader until another node becomes leader", async () => {
   const { network, cluster, results, forward } = await setUp();
   forward(put());
   await network.run(10_000);
@@ -86,7 +86,7 @@ test("forwarder: a slow leader is waited for, until another node leads", async (
   assert.deepEqual(results, ["leadershipLost unknown"]);
 });
 
-test("forwarder: a write that never left is not applied", async () => {
+test("forwarder: a write that could not be sent is reported as notApplied", async () => {
   const { network, cluster, results, forward } = await setUp();
   cluster.address = "n1:7002";
   forward(put());
@@ -94,14 +94,14 @@ test("forwarder: a write that never left is not applied", async () => {
   assert.deepEqual(results, ["noLeader notApplied"]);
 });
 
-test("forwarder: another process at the leader's address is sent nothing", async () => {
+test("forwarder: nothing is forwarded to a different process at the leader's address", async () => {
   const { network, received, results, forward } = await setUp({ bootId: "restored" });
   forward(put());
   await network.run(50);
   assert.deepEqual([results, received], [["noLeader notApplied"], []]);
 });
 
-test("forwarder: a request that the leader does not support fails alone", async () => {
+test("forwarder: a request that the leader does not support fails without affecting other requests", async () => {
   const { network, received, results, forward } = await setUp({ capabilities: [] });
   forward(KEEP_ALIVE);
   forward(put());
@@ -113,7 +113,7 @@ test("forwarder: a request that the leader does not support fails alone", async 
   );
 });
 
-test("forwarder: keep-alives pass large writes, and a link is charged until it closes", async () => {
+test("forwarder: keep-alives overtake large writes, and a connection's memory is released when it closes", async () => {
   const { network, budget, cluster, received, forward } = await setUp();
   forward(put());
   await network.run(50);
@@ -130,7 +130,7 @@ test("forwarder: keep-alives pass large writes, and a link is charged until it c
   assert.equal(budget.usedBytes, 0);
 });
 
-test("forwarder: in a full pool a write gets no new link, and no connection is closed for it", async () => {
+test("forwarder: when the memory budget is full, a write is refused and no connection is evicted", async () => {
   const { network, budget, received, results, forward } = await setUp();
   const account = budget.open({ kind: "user", name: "host 127.0.0.1" }, assert.fail);
   account.charge("connections", budget.users.capacityBytes - 1024);

@@ -80,7 +80,7 @@ test("RequestRouter: a leader with a full disk refuses writes and answers reads 
   assert.equal(read?.type, "GetReply");
 });
 
-test("RequestRouter: a leader whose disk stalls says that it is overloaded, a follower who leads", () => {
+test("RequestRouter: a leader with a stalled disk replies overloaded, and a follower with a full disk redirects", () => {
   const [stalled] = answersOf("leader", "stalled")(PUT);
   assert.ok(stalled?.type === "ErrorReply");
   assert.deepEqual([stalled.code, stalled.outcome], ["overloaded", "notApplied"]);
@@ -140,7 +140,7 @@ function duringSnapshot(role: Role) {
   return { clock, logGrowth, router, passed, put };
 }
 
-test("RequestRouter: during a snapshot, heavy writers take turns in order, and a light one passes them", () => {
+test("RequestRouter: during a snapshot, heavy writers are served round-robin and a light writer is not delayed", () => {
   const { clock, logGrowth, passed, put } = duringSnapshot("leader");
   put("a", 100_000, 100_001, 1);
   put("b", 100_000);
@@ -153,7 +153,7 @@ test("RequestRouter: during a snapshot, heavy writers take turns in order, and a
   }
 });
 
-test("RequestRouter: during a snapshot, many writers of small values cannot use up the reserve", () => {
+test("RequestRouter: during a snapshot, many bulk writers cannot use up the log space reserved for light writers", () => {
   const { passed, put } = duringSnapshot("leader");
   for (let at = 0; at < 180; at++) put(`bulk-${at}`, ...Array.from({ length: 12 }, () => 8000));
   assert.ok(passed.length * 8000 < LOG_RESERVE_BYTES);
@@ -161,7 +161,7 @@ test("RequestRouter: during a snapshot, many writers of small values cannot use 
   assert.equal(passed.at(-1), "light 100");
 });
 
-test("RequestRouter: during a snapshot, no write waits at a follower, or after its caller has left", () => {
+test("RequestRouter: a snapshot does not delay writes at a follower or writes whose client has disconnected", () => {
   const follower = duringSnapshot("follower");
   follower.put("a", 100_000);
   assert.deepEqual(follower.passed, ["a 100000"]);
@@ -171,7 +171,7 @@ test("RequestRouter: during a snapshot, no write waits at a follower, or after i
   assert.deepEqual(passed, ["leaves 100000"]);
 });
 
-test("RequestRouter: a write that a snapshot holds up for two seconds gets a reply", () => {
+test("RequestRouter: a write delayed by a snapshot gets a reply after two seconds", () => {
   const { clock, passed, put } = duringSnapshot("leader");
   put("a", 100_000, 1);
   clock.pass(1900);

@@ -12,12 +12,12 @@ import { followEvents, testNode } from "../server/test-node.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { bytes, Leader, LIMITS } from "./housekeeping-leader.ts";
 
-test("Housekeeper: takes the store to what all members know once there is an origin, not before", () => {
+test("Housekeeper: upgrades the store to the level all members support, but only once the cluster has an origin id", () => {
   assert.equal(new Leader().store.level, 2);
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
 });
 
-test("Housekeeper: the epoch precedes a write that arrives before the next step", () => {
+test("Housekeeper: the first epoch begins before a write that arrives right after the upgrade", () => {
   const leader = new Leader();
   leader.do({ kind: "upgrade", level: 3 });
   leader.proposer.propose(
@@ -28,7 +28,7 @@ test("Housekeeper: the epoch precedes a write that arrives before the next step"
   assert.deepEqual([leader.store.epochs.at(-1)?.revision, leader.store.revision], [0, 1]);
 });
 
-test("Housekeeper: raises a store with epochs to the next level, which its snapshots keep", () => {
+test("Housekeeper: upgrades the store level by level, and snapshots keep the level and the epoch", () => {
   const leader = new Leader();
   for (const level of [3, 4, 5, 6, 7] as const) {
     leader.supportedLevel = level;
@@ -38,7 +38,7 @@ test("Housekeeper: raises a store with epochs to the next level, which its snaps
   }
 });
 
-test("Housekeeper: with a hold, a new leader applies its log before it takes the store for new", () => {
+test("Housekeeper: with upgrades on hold, a new leader applies its log before it treats the store as new", () => {
   const leader = new Leader();
   leader.hold.heldLevel = leader.supportedLevel = 7;
   leader.step("leader", 0, 2);
@@ -47,7 +47,7 @@ test("Housekeeper: with a hold, a new leader applies its log before it takes the
   assert.equal(leader.store.level, 7);
 });
 
-test("Housekeeper: forgets what is older than both limits, and nothing younger", () => {
+test("Housekeeper: compacts only revisions beyond both the age limit and the revision count limit", () => {
   const leader = new Leader();
   for (let at = 0; at < 50; at++) leader.put("a", String(at));
   leader.clock.pass(30_000);
@@ -57,7 +57,7 @@ test("Housekeeper: forgets what is older than both limits, and nothing younger",
   assert.equal(leader.store.compactRevision, 45, "the ten newest of 55 stay, whatever their age");
 });
 
-test("Housekeeper: forgets the oldest values sooner where they take much memory", () => {
+test("Housekeeper: compacts old values early when history exceeds its size limit", () => {
   const leader = new Leader();
   for (let at = 0; at < 100; at++) {
     leader.put("a", "x".repeat(1000));
@@ -67,7 +67,7 @@ test("Housekeeper: forgets the oldest values sooner where they take much memory"
   assert.equal(leader.store.keyCount, 1);
 });
 
-test("Housekeeper: the time that one entry takes to apply is not charged to leases", () => {
+test("Housekeeper: time spent applying one slow entry does not count against lease TTLs", () => {
   const leader = new Leader();
   leader.do({ kind: "leaseGrant", leaseId: "1", ttlMs: 2000 });
   // The core has handed out an entry that the store has not finished.
@@ -91,7 +91,7 @@ function leaderForEtcd(anyServesEtcd: boolean): Leader {
   return leader;
 }
 
-test("Housekeeper: records whether a member serves etcd's API, and keeps that while it cannot tell", () => {
+test("Housekeeper: records whether any member serves etcd's API, and keeps the last value while that is unknown", () => {
   assert.equal(leaderForEtcd(true).store.revision, 1, "without waiting for a check");
   const leader = leaderForEtcd(false);
   const after = (anyServesEtcd: boolean | null): [number, boolean] => {
@@ -109,7 +109,7 @@ test("Housekeeper: records whether a member serves etcd's API, and keeps that wh
   ]);
 });
 
-test("Housekeeper: with etcd's API, five minutes of history outlast the size limit, but not the quota", () => {
+test("Housekeeper: with etcd's API, five minutes of history are kept beyond the size limit, up to the quota", () => {
   const leader = leaderForEtcd(true);
   const { store, clock } = leader;
   const keptSeconds = (): number => 2 * (store.revision - Math.max(1, store.compactRevision));
@@ -127,7 +127,7 @@ test("Housekeeper: with etcd's API, five minutes of history outlast the size lim
   assert.ok(share > 0.98 && share < 1.02, `${share} of the quota`);
 });
 
-test("Housekeeper: a long snapshot costs no more of the history than its limit does", () => {
+test("Housekeeper: a slow snapshot does not cause history to be compacted far below its size limit", () => {
   const leader = new Leader();
   for (let at = 0; at < 200; at++) leader.put("a", "x".repeat(99));
   const snapshot = leader.store.snapshot();
@@ -138,7 +138,7 @@ test("Housekeeper: a long snapshot costs no more of the history than its limit d
   assert.ok(share > 0.85 && share <= 1, `${share} of the limit is left`);
 });
 
-test("Housekeeper: what is overwritten during a snapshot is compacted down to the limit, no further", () => {
+test("Housekeeper: history written during a snapshot is compacted to the size limit and no further", () => {
   const leader = new Leader();
   leader.overwrite(200);
   leader.store.snapshot();
@@ -147,7 +147,7 @@ test("Housekeeper: what is overwritten during a snapshot is compacted down to th
   assert.ok(kept >= 99 && kept <= 102, `${kept} revisions of 100 bytes are kept`);
 });
 
-test("Housekeeper: where each snapshot is due before the last has ended, neither they nor the store grow", () => {
+test("Housekeeper: history size and snapshot size stay bounded when snapshots run back to back", () => {
   const leader = new Leader();
   const { clock, store } = leader;
   const calls: (() => void)[] = [];
@@ -186,7 +186,7 @@ test("Housekeeper: where each snapshot is due before the last has ended, neither
   assert.ok(Math.max(...sizes) < 2 * LIMITS.historyBytes, `snapshots of ${sizes.join(", ")} bytes`);
 });
 
-test("Housekeeper: a follower gives back what a snapshot has held, though nothing more is written", () => {
+test("Housekeeper: an idle follower frees compacted history once a snapshot releases it", () => {
   const member = new Leader();
   member.step("follower");
   member.overwrite(1000);
@@ -198,7 +198,7 @@ test("Housekeeper: a follower gives back what a snapshot has held, though nothin
   assert.equal(member.store.historyBytes, 100, "only what the newest change has replaced");
 });
 
-test("Housekeeper: a new leader compacts to the limit while a snapshot delays the freeing", () => {
+test("Housekeeper: a new leader compacts history to the limit while a snapshot still holds the memory", () => {
   const leader = new Leader();
   leader.overwrite(90);
   leader.step("follower");
@@ -210,7 +210,7 @@ test("Housekeeper: a new leader compacts to the limit while a snapshot delays th
   assert.equal(leader.store.revision - leader.store.compactRevision, 99);
 });
 
-test("Housekeeper: ends a lease when its time is over, and says nothing while there is nothing to say", () => {
+test("Housekeeper: expires a lease after its TTL, and writes no entries while the cluster is idle", () => {
   const leader = new Leader();
   leader.do({ kind: "leaseGrant", leaseId: "a1", ttlMs: 10_000 });
   leader.clock.pass(9900);
@@ -239,7 +239,7 @@ test("Housekeeper: stops writing timestamps once the last lease is revoked", () 
 });
 
 // Rules: 54
-test("Housekeeper: adds nothing to what waits for a full disk, and goes on once there is room", () => {
+test("Housekeeper: proposes nothing while the disk is full, and resumes when space is available", () => {
   const leader = new Leader();
   leader.do({ kind: "leaseGrant", leaseId: "a1", ttlMs: 10_000 });
   leader.hasRoom = false;
@@ -253,7 +253,7 @@ test("Housekeeper: adds nothing to what waits for a full disk, and goes on once 
   assert.equal(leader.store.leaseCount, 0);
 });
 
-test("StoreMonitor: a member whose state is another one than the leader's says so, once", () => {
+test("StoreMonitor: a member whose state differs from the leader's reports the divergence once", () => {
   const [leader, member] = [new Leader(), new Leader()];
   const told: string[] = [];
   const node = testNode({ store: member.store, view: () => viewOf({ leaderId: "n1" }) });
@@ -279,7 +279,7 @@ test("StoreMonitor: a member whose state is another one than the leader's says s
   assert.match(told[0] ?? "", /has diverged from n1: their states differ at entry/u);
 });
 
-test("StoreMonitor: the alarm names the latest leader, and only an equal check clears it", () => {
+test("StoreMonitor: the divergence alarm names the latest leader, and only a matching state hash clears it", () => {
   const member = new Leader();
   const told: string[] = [];
   let leaderId = "n1";
@@ -306,7 +306,7 @@ test("StoreMonitor: the alarm names the latest leader, and only an equal check c
   assert.deepEqual(told, ["bad", "bad", "good"]);
 });
 
-test("StoreQuota: a full store refuses puts, takes deletes, and then takes puts again", () => {
+test("StoreQuota: a full store refuses puts but accepts deletes, after which puts succeed again", () => {
   const leader = new Leader();
   const quota = new StoreQuota(leader.store, LIMITS);
   const put = { key: bytes("b"), value: bytes("v"), ifRevision: null, session: null };
@@ -374,7 +374,7 @@ const SHAPES = {
 } as const;
 
 for (const [way, empty] of Object.entries(WAYS_TO_EMPTY)) {
-  test(`StoreQuota: a store that ${way} emptied takes puts again, by itself or after a compaction`, () => {
+  test(`StoreQuota: a store emptied by ${way} accepts puts again, with or without manual compaction`, () => {
     for (const [shape, [keyBytes, valueBytes]] of Object.entries(SHAPES)) {
       for (const steps of [
         "wait",
@@ -409,7 +409,7 @@ test("StoreQuota: deleting a few keys of a full store makes room at once", () =>
   assert.equal(isFull(leader), false);
 });
 
-test("Housekeeper: has a slow hash of the final state compared, and then writes nothing", () => {
+test("Housekeeper: a slow application hash is compared once more after the last write, then no entries follow", () => {
   const empty = new Uint8Array(0);
   let hashes = 0;
   const application = {

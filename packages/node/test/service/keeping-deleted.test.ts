@@ -31,7 +31,7 @@ test("a put cannot keep the value or lease of a key that its transaction has del
   }
 });
 
-test("such a put may precede the delete, or be outside its range or its branch", () => {
+test("a put with ignoreValue is valid before a delete, outside the deleted range, or in the other branch", () => {
   for (const steps of [
     [keepValue, removeFrom("a")],
     [removeFrom("n"), keepValue],
@@ -42,7 +42,7 @@ test("such a put may precede the delete, or be outside its range or its branch",
   }
 });
 
-test("such a transaction in the log of 0.2 replays as it ran", () => {
+test("a 0.2 log entry that deletes a key and then puts it with ignoreValue replays with its original result", () => {
   const store = storeAt(6);
   store.put("m", "old");
   const result = store.apply({ kind: "txn", transaction: doing(removeFrom("a"), keepValue) });

@@ -12,7 +12,7 @@ function waiting() {
   return { clock, waits, told, add };
 }
 
-test("LeadershipWaits: a wait ends once, when the node leads; at a leader there is none", () => {
+test("LeadershipWaits: a wait ends when the node becomes leader, or immediately if it already is", () => {
   const { clock, waits, told, add } = waiting();
   add("before", 50);
   waits.observe(false);
@@ -27,7 +27,7 @@ test("LeadershipWaits: a wait ends once, when the node leads; at a leader there 
   ]);
 });
 
-test("LeadershipWaits: at a node that no longer leads, a wait ends at its time or at the limit", () => {
+test("LeadershipWaits: on a former leader, a wait ends at its timeout, which is capped at a maximum", () => {
   const { clock, waits, told, add } = waiting();
   waits.observe(true);
   waits.observe(false);

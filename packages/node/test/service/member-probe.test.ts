@@ -47,12 +47,12 @@ async function saying(t: TestContext, text: string): Promise<string> {
   return `127.0.0.1:${address.port}`;
 }
 
-test("MemberProbe: tells the hello of the node that was meant", async (t) => {
+test("MemberProbe: returns the hello of the expected node", async (t) => {
   const found = await newProbe().ask("n2", await answering(t, N2));
   assert.deepEqual(found, { kind: "answered", hello: N2 });
 });
 
-test("MemberProbe: says who answers instead of the node that was meant", async (t) => {
+test("MemberProbe: reports when a different node, cluster or program replies at the address", async (t) => {
   const probe = newProbe();
   const n3 = await probe.ask("n2", await answering(t, { ...N2, from: "n3" }));
   assert.ok(n3.kind === "otherNode");
@@ -65,7 +65,7 @@ test("MemberProbe: says who answers instead of the node that was meant", async (
   assert.equal(web.hello, null);
 });
 
-test("MemberProbe: silence and a free port prove nothing about who will answer", async (t) => {
+test("MemberProbe: a closed port, a timeout and a full server each count as no answer", async (t) => {
   const [port] = await freePorts(1);
   const nobody = await newProbe().ask("n2", `127.0.0.1:${port}`);
   assert.ok(nobody.kind === "noAnswer");
@@ -86,7 +86,7 @@ test("MemberProbe: silence and a free port prove nothing about who will answer",
   assert.equal(full.code, "helloRefused");
 });
 
-test("MemberProbe: asks a bounded number of addresses at once", async (t) => {
+test("MemberProbe: limits the number of concurrent probes", async (t) => {
   const probe = newProbe(200);
   const silent = await answering(t, null);
   const all = await Promise.all(Array.from({ length: 20 }, () => probe.ask("n2", silent)));

@@ -97,7 +97,7 @@ const WITH_LEARNER: Configuration = {
 };
 const APPLIED: ChangeOutcome = { kind: "applied", index: 11, term: 2, result: null };
 
-test("replace: goes on when more is committed between catching up and the second step (Diss. §4.2.1)", async () => {
+test("member replace: the new member is promoted even if more entries commit after it catches up (Diss. §4.2.1)", async () => {
   const { state, turns, asked, replaced, ask, see } = rig();
   await ask(REPLACE);
   assert.deepEqual(asked[0]?.target.learners, ["n4"]);
@@ -113,7 +113,7 @@ test("replace: goes on when more is committed between catching up and the second
   assert.deepEqual(replaced, [null]);
 });
 
-test("replace: is given up with the reason when its new member was taken out before the second step", async () => {
+test("member replace: is abandoned with a reason if the new member is removed just before its promotion", async () => {
   const { state, turns, asked, replaced, ask, see } = rig();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -124,7 +124,7 @@ test("replace: is given up with the reason when its new member was taken out bef
   assert.deepEqual(replaced, ["n4 is no longer a member"]);
 });
 
-test("replace: is given up when its new member was taken out before it had caught up", async () => {
+test("member replace: is abandoned if the new member is removed before it has caught up", async () => {
   const { turns, asked, replaced, ask, see } = rig();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -134,7 +134,7 @@ test("replace: is given up when its new member was taken out before it had caugh
 });
 
 // Rules: S22
-test("replace: asked again and done at once is done, when that is committed and no sooner", async () => {
+test("member replace: completion is reported only once the final configuration is committed", async () => {
   const { turns, asked, replaced, ask, see } = rig();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -146,7 +146,7 @@ test("replace: asked again and done at once is done, when that is committed and 
   assert.deepEqual([turns.length, replaced], [0, [null]]);
 });
 
-test("replace: another one that is asked for ends it, the same one does not", async () => {
+test("member replace: a different replace request cancels the pending request, but a repeat does not", async () => {
   const { asked, replaced, ask } = rig();
   for (const withId of ["n4", "n4", "n5"]) {
     await ask({ ...REPLACE, withId });
@@ -155,7 +155,7 @@ test("replace: another one that is asked for ends it, the same one does not", as
   assert.deepEqual(replaced, ["n3 is being replaced with n5 instead"]);
 });
 
-test("replace: is over when this node leads no more before the second step", async () => {
+test("member replace: is abandoned if leadership moves just before the new member's promotion", async () => {
   const { state, turns, asked, replaced, ask, see } = rig();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -167,7 +167,7 @@ test("replace: is over when this node leads no more before the second step", asy
   assert.deepEqual(replaced, ["leadership moved to n2"]);
 });
 
-test("replace: a leader that is replaced while its new member catches up says so", async () => {
+test("member replace: is abandoned with a reason if leadership is lost while the new member catches up", async () => {
   const { asked, turns, replaced, ask, see } = rig();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -180,7 +180,7 @@ test("replace: a leader that is replaced while its new member catches up says so
 const SILENT = { silentTicks: 99, recentlyActive: false } as const;
 
 // Rules: 63
-test("a change that costs the quorum is refused, and its dry run says the same", async () => {
+test("a membership change that would lose the quorum is refused, in a dry run too", async () => {
   const { state, asked, outcomes, ask } = rig();
   const n3 = { ...peer("n3", 4), ...SILENT };
   const n4 = { ...peer("n4", 4), ...SILENT };
@@ -203,7 +203,7 @@ test("a change that costs the quorum is refused, and its dry run says the same",
   assert.equal(asked.length, 1);
 });
 
-test("a newcomer costs no quorum: it votes once it has caught up (Diss. §4.2.1)", async () => {
+test("adding a member does not risk the quorum, because it votes only after catching up (Diss. §4.2.1)", async () => {
   const { state, asked, outcomes, ask } = rig();
   state.view = leading(MEMBERS, 10, [peer("n2", 10), { ...peer("n3", 4), ...SILENT }]);
   const add = { kind: "add", id: "n4", address: "n4.example:7001", asLearner: false } as const;
@@ -220,7 +220,7 @@ test("a newcomer costs no quorum: it votes once it has caught up (Diss. §4.2.1)
   assert.deepEqual(asked[0]?.target.staging, ["n4"]);
 });
 
-test("a server that nobody can ask is not added to a lineage without an origin, but by force", async () => {
+test("adding an unreachable server to a cluster without an origin id requires force", async () => {
   const { state, asked, outcomes, ask } = rig();
   const { origin, ...nameless } = MEMBERS;
   assert.ok(origin !== undefined);
@@ -234,7 +234,7 @@ test("a server that nobody can ask is not added to a lineage without an origin, 
   assert.equal(asked.length, 1);
 });
 
-test("an address of the machine itself is none for members of several machines", async () => {
+test("a loopback address is refused without force when other members are on other machines", async () => {
   const { asked, outcomes, ask } = rig();
   for (const address of ["127.0.0.1:7001", "localhost:7001", "[::1]:7001"]) {
     await ask({ kind: "updateAddress", id: "n1", address });
@@ -246,7 +246,7 @@ test("an address of the machine itself is none for members of several machines",
   assert.equal(asked.length, 1);
 });
 
-test("an address is judged by the members as they are when its answer has come", async () => {
+test("an address update fails with notLeader if leadership is lost while the address is probed", async () => {
   const { state, membership, asked, outcomes, ask } = rig();
   const answered = ask({ kind: "updateAddress", id: "n2", address: "n2.other:7001" });
   state.view = { ...state.view, role: "follower", leaderId: "n3" };
@@ -257,7 +257,7 @@ test("an address is judged by the members as they are when its answer has come",
   assert.deepEqual([outcome.code, outcome.leaderId], ["notLeader", "n3"]);
 });
 
-test("remove: a voter is not removed if the rest would depend on one that is lagging", async () => {
+test("member remove: is refused if the remaining quorum would depend on a lagging voter", async () => {
   const { lagging, asked, outcomes, ask } = rig();
   lagging.add("n3");
   await ask({ kind: "remove", id: "n2" });

@@ -17,7 +17,7 @@ import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;
 
-test("NativeConnection: large values that wait to be stored keep further ones unread", async (t) => {
+test("NativeConnection: stops reading requests while several large puts are still in flight", async (t) => {
   const view = (): ReturnType<typeof viewOf> => viewOf({ role: "leader", currentTerm: 1 });
   const proposed: Done[] = [];
   let [inFlight, mostInFlight] = [0, 0];

@@ -52,7 +52,7 @@ const NOW = {
 } as const;
 const SCAN: RangeRequest = { ...read(first("k", 4000), { minModRevision: 1e9 }), ...NOW };
 
-test("ReadPacer: scans that are ready together are spread over iterations, and connections take turns", () => {
+test("ReadPacer: concurrent scans are spread over event loop iterations, round-robin by connection", () => {
   const [{ machine }, loop] = [newStore(4000), new Loop()];
   const pacer = new ReadPacer(machine, loop);
   const served: string[] = [];
@@ -78,7 +78,7 @@ test("ReadPacer: scans that are ready together are spread over iterations, and c
   assert.equal(served.indexOf("modest"), served.indexOf("point") + 2);
 });
 
-test("ReadPacer: a scan that has waited still waits for its connection", () => {
+test("ReadPacer: a deferred scan does not run until its connection is writable", () => {
   const [{ machine }, loop] = [newStore(4000), new Loop()];
   const pacer = new ReadPacer(machine, loop);
   const blocked: (() => void)[] = [];
@@ -140,7 +140,7 @@ class Watches {
   }
 }
 
-test("WatchHub: watches that scan the history and find little are spread over iterations", () => {
+test("WatchHub: history scans with few matches are spread over event loop iterations", () => {
   const watches = new Watches(newStore(10_000));
   for (let at = 0; at < 100; at++) {
     watches.open({ ...only(keyAt("k", 100 * at)), startRevision: 1 });
@@ -152,7 +152,7 @@ test("WatchHub: watches that scan the history and find little are spread over it
   );
 });
 
-test("WatchHub: a wide change for many watches is not queued for each, and reaches all", () => {
+test("WatchHub: a change of many keys reaches thousands of watches without being queued for each watch", () => {
   const store = newStore(0);
   const watches = new Watches(store);
   const all = times(5000, () => watches.open({ ...first("k", 1000), startRevision: 0 }));
@@ -167,7 +167,7 @@ test("WatchHub: a wide change for many watches is not queued for each, and reach
   );
 });
 
-test("IntervalTree: finds what a scan finds, and examines few intervals for it", () => {
+test("IntervalTree: a lookup matches a linear scan, and examines few intervals", () => {
   const random = new SeededRandom("intervals");
   const text = (at: number): string => String(at).padStart(5, "0");
   const [tree, all] = [new IntervalTree<Interval>(), new Set<Interval>()];

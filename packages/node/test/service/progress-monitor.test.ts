@@ -98,7 +98,7 @@ test("a follower that is idle, leaderless or always a little behind is never stu
   assert.equal(progress.isStuck, false);
 });
 
-test("a follower of a slow cluster is stuck only after ten times as long", () => {
+test("in slow mode, a follower takes ten times as long to be reported as stuck", () => {
   const { commit, sendHeartbeats, progress } = follower(true);
   commit(1);
   sendHeartbeats(29_000);
@@ -107,7 +107,7 @@ test("a follower of a slow cluster is stuck only after ten times as long", () =>
   assert.equal(progress.isStuck, true);
 });
 
-test("a follower that has lost its files is stuck, although it hears of no commit", () => {
+test("a follower whose data files were deleted is reported as stuck, even without new commits", () => {
   const { clock, files, sendHeartbeats, progress } = follower();
   sendHeartbeats(200);
   files.lose("raft.db was deleted");

@@ -8,7 +8,7 @@ import { testNode } from "../server/test-node.ts";
 
 const READY: ReadOutcome = { kind: "ready", readIndex: 1, appliedIndex: 1 };
 
-test("reads: those of a turn share a read index, a later one gets its own (Diss. §6.4)", () => {
+test("reads: simultaneous reads share a read index, and a later read gets its own (Diss. §6.4)", () => {
   const clock = new SimClock();
   const rounds: ((outcome: ReadOutcome) => void)[] = [];
   const answered: number[] = [];

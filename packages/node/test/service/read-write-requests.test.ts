@@ -102,7 +102,7 @@ function codeOf(answer: Answer | undefined): string | undefined {
 }
 
 // Rules: S10
-test("writes: in a session each takes effect once, and a repeat has the first one's answer", () => {
+test("writes: a write retried in a session takes effect once and gets the original reply", () => {
   const node = new Node();
   const { sessionId } = node.openSession();
   const first = node.put({ sessionId, serial: 1, ackedBelow: 1 });
@@ -113,7 +113,7 @@ test("writes: in a session each takes effect once, and a repeat has the first on
 });
 
 // Rules: 51
-test("writes: sessions end by the time that leaders write into the log, not before (§6.3)", () => {
+test("writes: a session expires only when its TTL has passed by the timestamps in the log (§6.3)", () => {
   const node = new Node();
   const { sessionId, ttlMs } = node.openSession();
   const write = (serial: number): string | undefined =>
@@ -127,7 +127,7 @@ test("writes: sessions end by the time that leaders write into the log, not befo
   assert.equal(write(1), "sessionExpired", "never made anew in silence");
 });
 
-test("writes: a condition that fails says what the key is at, and changes nothing", () => {
+test("writes: a failed condition reports the key's current revision, and changes nothing", () => {
   const node = new Node();
   node.put(null);
   const refused = node.put(null, 7);
@@ -146,14 +146,14 @@ test("writes: a condition that fails says what the key is at, and changes nothin
   assert.equal(codeOf(node.put(null, 1)), "PutReply");
 });
 
-test("writes: a serial of 0 and one that acknowledges itself are refused", () => {
+test("writes: a session write is refused if its serial number is 0 or below its own ackedBelow", () => {
   const node = new Node();
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 0, ackedBelow: 0 })), "invalid");
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 1, ackedBelow: 2 })), "invalid");
 });
 
 // Rules: S29
-test("reads: a stale one that may be older than asked for is refused", () => {
+test("reads: a stale read is refused if the state may be older than maxStalenessMs", () => {
   const node = new Node();
   node.ageMs = 400;
   assert.equal(codeOf(node.get({ maxStalenessMs: 399 })[0]), "tooStale");
@@ -163,7 +163,7 @@ test("reads: a stale one that may be older than asked for is refused", () => {
 });
 
 // Rules: 52
-test("reads: one that asks for a later revision waits for it, but not for ever", () => {
+test("reads: a read with a future minRevision waits for that revision, up to a timeout", () => {
   const node = new Node();
   const early = node.get({ minRevision: 1 });
   const late = node.get({ minRevision: 2 });
@@ -178,7 +178,7 @@ test("reads: one that asks for a later revision waits for it, but not for ever",
   assert.deepEqual([early.length, late.length], [1, 1]);
 });
 
-test("reads: a leader with a lease answers at once, without a round (§6.4.1)", () => {
+test("reads: a leader with a valid lease replies at once, without a heartbeat round (§6.4.1)", () => {
   const node = new Node();
   node.leaseIndex = 0;
   const [answer] = node.get({ consistency: "linearizable" });
@@ -206,7 +206,7 @@ const HEARTBEAT: AppendEntries = appendEntries({
   round: 1,
 });
 
-test("reads: whether there is a key that only the undecided end of the log has, nobody is told", () => {
+test("reads: a node with unapplied entries and no leader contact replies `behind` instead of reporting a key missing", () => {
   const node = new Node();
   node.commitIndex = 7;
   node.ageMs = 300;
@@ -217,7 +217,7 @@ test("reads: whether there is a key that only the undecided end of the log has, 
   assert.equal(codeOf(node.get()[0]), "GetReply");
 });
 
-test("describeMissingWrite: only a write of that key in the undecided end of the log counts", () => {
+test("describeMissingWrite: reports a write only if it is to the same key and not yet applied", () => {
   const put = (name: number): Uint8Array =>
     encodeCommand({ kind: "put", key: Uint8Array.of(name), value: KEY });
   const log: LogEntry[] = [
@@ -242,7 +242,7 @@ test("describeMissingWrite: only a write of that key in the undecided end of the
   assert.equal(describeMissingWrite(KEY, true, whole), null, "what it has it tells");
 });
 
-test("ReadFreshness: after a stall nothing that comes in is new until a read has proven it", () => {
+test("ReadFreshness: after a process stall, heartbeats do not prove freshness until a ReadIndex succeeds", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = freshnessBy(clock, (done) => asked.push(done));
@@ -266,7 +266,7 @@ test("ReadFreshness: after a stall nothing that comes in is new until a read has
   assert.ok(freshness.ageMs(follower, 5) <= 300 + 70, "as fresh as when it asked");
 });
 
-test("ReadFreshness: nor when a line was cut, and brings what was sent into it", () => {
+test("ReadFreshness: after a partition, delayed heartbeats do not prove freshness until a ReadIndex succeeds", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = freshnessBy(clock, (done) => asked.push(done));
@@ -284,7 +284,7 @@ test("ReadFreshness: nor when a line was cut, and brings what was sent into it",
   assert.equal(freshness.ageMs(follower, 5), 300);
 });
 
-test("ReadFreshness: a new leader asks for the round that tells how fresh its state is", () => {
+test("ReadFreshness: a new leader starts a ReadIndex round to learn the age of its state", () => {
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = freshnessBy(new SimClock(), (done) => asked.push(done));
   const leader = viewOf({ role: "leader", currentTerm: 2 });
@@ -295,7 +295,7 @@ test("ReadFreshness: a new leader asks for the round that tells how fresh its st
   assert.equal(freshness.ageMs({ ...leader, confirmedRound: 1 }, 5), 300);
 });
 
-test("ReadFreshness: a leader that slept does not know whether it still leads", () => {
+test("ReadFreshness: the age of a leader's state includes the time that the leader was paused", () => {
   const clock = new SimClock();
   const freshness = freshnessBy(clock);
   const leader = viewOf({ role: "leader", currentTerm: 2, confirmedRound: 1 });
@@ -305,7 +305,7 @@ test("ReadFreshness: a leader that slept does not know whether it still leads", 
   assert.equal(freshness.ageMs(leader, 5), 5300);
 });
 
-test("ReadFreshness: what the leader had committed counts from when it is applied, and from when it was told", () => {
+test("ReadFreshness: once a heartbeat's leaderCommit is applied, the state's age counts from that heartbeat", () => {
   const clock = new SimClock();
   const freshness = freshnessBy(clock);
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
@@ -321,7 +321,7 @@ test("ReadFreshness: what the leader had committed counts from when it is applie
   assert.equal(freshness.ageMs(follower, 5), 300);
 });
 
-test("describeQuorum: counts who answers, before and after", () => {
+test("describeQuorum: counts the responsive voters before and after a membership change", () => {
   const view: RaftView = viewOf({
     role: "leader",
     peers: [peerOf({ id: "n2" }), peerOf({ id: "n3", recentlyActive: false })],

@@ -95,7 +95,7 @@ class Client {
   }
 }
 
-test("ReplyScheduler: a turn answers a bounded number of bytes, however many ask", () => {
+test("ReplyScheduler: reply bytes per event loop iteration are bounded, however many clients wait", () => {
   const node = new Node();
   const clients = Array.from({ length: 20 }, (_, at) => new Client(node, `c${at}`));
   const sentBytes = (): number => clients.reduce((sum, client) => sum + client.sentBytes, 0);
@@ -115,7 +115,7 @@ test("ReplyScheduler: a turn answers a bounded number of bytes, however many ask
   assert.equal(sentBytes(), 200 * VALUE_BYTES, "all of them are answered");
 });
 
-test("ReplyScheduler: connections take turns, whoever asked for more or before", () => {
+test("ReplyScheduler: connections are served round-robin, regardless of how many requests each has queued", () => {
   const node = new Node();
   const [greedy, modest] = [new Client(node, "greedy"), new Client(node, "modest")];
   greedy.ask(100);
@@ -125,7 +125,7 @@ test("ReplyScheduler: connections take turns, whoever asked for more or before",
   assert.equal(node.answered.length, 103);
 });
 
-test("ReplyQueue: a client that does not read has one answer pending and delays no other", () => {
+test("ReplyQueue: a client that stops reading has only one reply buffered, and delays no other client", () => {
   const node = new Node();
   const [deaf, other] = [new Client(node, "deaf"), new Client(node, "other")];
   deaf.isReading = false;
@@ -139,7 +139,7 @@ test("ReplyQueue: a client that does not read has one answer pending and delays 
   assert.equal(deaf.sentBytes, 500 * VALUE_BYTES, "nothing that was asked for is dropped");
 });
 
-test("ReplyQueue: what is urgent goes before all that wait, and small answers go at once", () => {
+test("ReplyQueue: urgent replies overtake queued replies, and small replies are sent at once", () => {
   const node = new Node();
   const client = new Client(node, "client");
   client.ask(1000, 100);
@@ -154,7 +154,7 @@ test("ReplyQueue: what is urgent goes before all that wait, and small answers go
   assert.deepEqual(order, ["status", "value"]);
 });
 
-test("ReplyQueue: an answer that nobody wants any more is not made", () => {
+test("ReplyQueue: the reply to a cancelled request is not built", () => {
   const node = new Node();
   const client = new Client(node, "client");
   client.isReading = false;
@@ -167,7 +167,7 @@ test("ReplyQueue: an answer that nobody wants any more is not made", () => {
   assert.equal(node.answered.length, 4);
 });
 
-test("ReplyQueue: a connection that closed is not answered", () => {
+test("ReplyQueue: queued replies are dropped when the connection closes", () => {
   const node = new Node();
   const client = new Client(node, "client");
   client.isReading = false;
@@ -178,7 +178,7 @@ test("ReplyQueue: a connection that closed is not answered", () => {
   assert.equal(node.answered.length, 1);
 });
 
-test("ReplyQueue: replies wait for room in the budget, and stalled readers give way", () => {
+test("ReplyQueue: when the memory budget is full, replies wait and stalled readers are disconnected", () => {
   const node = new Node();
   const clients = Array.from({ length: 30 }, (_, at) => new Client(node, `c${at}`));
   for (const client of clients) {

@@ -26,7 +26,7 @@ function replyTo(outcome: ProposalOutcome<KvResult>): ClientReply | undefined {
 }
 
 // Rules: 27
-test("RequestRouter: a write that may yet be applied is told as unknown, never as notApplied", () => {
+test("RequestRouter: a write that may still be applied is reported as unknown, never as notApplied", () => {
   for (const code of ["leadershipLost", "stopping"] as const) {
     const reply = replyTo({ kind: "unknown", code, leaderId: null });
     assert.ok(reply?.type === "ErrorReply");
@@ -34,14 +34,14 @@ test("RequestRouter: a write that may yet be applied is told as unknown, never a
   }
 });
 
-test("RequestRouter: a write that is in no log is told as notApplied, with the leader's address", () => {
+test("RequestRouter: a dropped proposal is reported as notApplied, with the leader's address", () => {
   const reply = replyTo({ kind: "notApplied", code: "proposalDropped", leaderId: "n2" });
   assert.ok(reply?.type === "ErrorReply");
   assert.deepEqual([reply.code, reply.outcome], ["proposalDropped", "notApplied"]);
   assert.deepEqual([reply.leaderId, reply.leaderAddress], ["n2", "n2:1"]);
 });
 
-test("RequestRouter: a server that stops begins neither writes nor transfers", () => {
+test("RequestRouter: a stopping server refuses new writes and leadership transfers", () => {
   const router = routerOf({ kind: "unknown", code: "leadershipLost", leaderId: null });
   router.beginStop();
   const session = { ifRevision: null, session: null };

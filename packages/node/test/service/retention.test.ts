@@ -44,7 +44,7 @@ function massDelete(leader: Leader): number {
   return before;
 }
 
-test("retention: a delete of 60 % of the quota stays for history-ms, and no longer", () => {
+test("retention: deleted values filling 60 % of the quota are kept for history-ms, then compacted", () => {
   const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   for (let second = 0; second < 620; second += 5) {
@@ -56,7 +56,7 @@ test("retention: a delete of 60 % of the quota stays for history-ms, and no long
   assert.ok(leader.store.historyBytes < 1000);
 });
 
-test("retention: new keys take the room of history without waiting, and the leader says so", () => {
+test("retention: near the quota, new keys displace history at once, and the leader reports the shortened history", () => {
   const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   const snapshot = leader.store.snapshot();
@@ -91,7 +91,7 @@ for (const [name, limits, count, keyBytes, valueBytes] of [
   ["more than the quota", LIMITS, 102, 1, 10_400],
   ["twelve times the quota", LIMITS, 12, 1, MIB - 1000],
 ] as const) {
-  test(`retention: a delete of ${name} needs no room, also after a restart`, () => {
+  test(`retention: after a delete of ${name}, history is kept and puts succeed, even across a restart`, () => {
     const leader = upgraded(limits);
     leader.clock.pass(300);
     const prefix = "k".repeat(keyBytes);
@@ -109,7 +109,7 @@ for (const [name, limits, count, keyBytes, valueBytes] of [
   });
 }
 
-test("retention: after a restart, a delete of more keys than one check examines is kept", () => {
+test("retention: after a restart, history is kept for a delete too large to examine in one pass", () => {
   const leader = upgraded({ ...LIMITS, maxBytes: 8 * MIB });
   leader.step("follower");
   for (let txn = 0; txn < 1400; txn++) {
@@ -142,7 +142,7 @@ test("retention: after the delete of a store far above its quota, puts reclaim t
   assert.deepEqual([refusalOf(leader, LIMITS), leader.store.historyBytes], [null, 0]);
 });
 
-test("retention: tiny keys that come and go stay within the quota", () => {
+test("retention: history stays within the quota when tiny keys are repeatedly created and deleted", () => {
   const leader = upgraded(LIMITS);
   for (let round = 0; round < 100; round++) {
     write(leader, `${round}`, 100, 0);
@@ -159,7 +159,7 @@ for (const [name, limits, servesEtcd, mib, cause] of [
   ["history-bytes", { maxBytes: 128 * MIB, historyBytes: 72 * MIB }, false, 72, "history-bytes"],
   ["the quota", { maxBytes: 32 * MIB, historyBytes: 2 ** 40 }, false, 31, "quota"],
 ] as const) {
-  test(`retention: sustained overwrites level off at ${name}`, () => {
+  test(`retention: under sustained overwrites, history levels off at ${name}`, () => {
     const leader = upgraded({ ...LIMITS, ...limits });
     leader.anyServesEtcd = servesEtcd;
     overwrite(leader, mib + 10, 100);
@@ -183,7 +183,7 @@ test("retention: one overwrite of every key can be undone, whatever the size of 
   }
 });
 
-test("retention: writes that outpace the freeing are delayed, not failed", () => {
+test("retention: writes are refused as overloaded only until compacted history has been freed", () => {
   const leader = upgraded(LIMITS);
   const snapshot = leader.store.snapshot();
   for (let round = 0; round < 10; round++) write(leader, "a", 10, 100_000);
@@ -194,7 +194,7 @@ test("retention: writes that outpace the freeing are delayed, not failed", () =>
   assert.equal(refusalOf(leader, LIMITS), null);
 });
 
-test("retention: beyond history-ms, history-revisions keeps only a modest size", () => {
+test("retention: beyond history-ms, history-revisions keeps at most a quarter of the quota", () => {
   const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
   write(leader, "a", 80, 10_000);
   write(leader, "a", 80, 0);
@@ -205,7 +205,7 @@ test("retention: beyond history-ms, history-revisions keeps only a modest size",
   assert.equal(leader.housekeeper.historyShortenedBy, null);
 });
 
-test("retention: more changes than one check examines are compacted in several", () => {
+test("retention: history too long to examine in one pass is compacted in several passes", () => {
   const limits = { ...LIMITS, maxBytes: 32 * MIB, historyBytes: 4096 };
   const leader = upgraded(limits);
   const puts = Array.from({ length: 100 }, (_, at) => put(bytes(`${100 + at}`)));
@@ -329,7 +329,7 @@ function runGenerated(seed: number): Set<string | null> {
   return causes;
 }
 
-test("retention: generated workloads keep all that has room, and stay within the limits", () => {
+test("retention: random workloads keep all history that fits, and stay within the limits", () => {
   const causes = new Set<string | null>();
   for (let seed = 1; seed <= sampled(12); seed++) {
     try {

@@ -29,7 +29,7 @@ const REPLY: AppendEntriesReply = {
   round: 0,
 };
 
-test("ShortFollowers: a backlog must fit the follower's window, or its free space if a quorum needs it", () => {
+test("ShortFollowers: a low-disk follower gets entries that fit its window, or its free space if the quorum needs it", () => {
   for (const [isN2Up, freeMib, backlogMib, isSent] of [
     [true, 18, 9, true],
     [true, 18, 10, false],

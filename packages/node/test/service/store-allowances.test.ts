@@ -60,11 +60,11 @@ test("the default quota allows the store's maximum of leases and of stored repli
   assert.ok(extraReplies >= LIMITS.sessions.value * WINDOW);
 });
 
-test("the refusal of a full lease keeps the word that released clients look for", () => {
+test("the error for a full lease contains the word 'lease', which released clients match on", () => {
   assert.match(LEASE_IS_FULL.message ?? "", /\blease/u);
 });
 
-test("a grant beyond the allowance is refused until a lease ends, but a retry is not", () => {
+test("a lease grant beyond the limit is refused until a lease ends, but a retried grant succeeds", () => {
   const leader = new Leader();
   const session = { sessionId: leader.open(), serial: 1, ackedBelow: 1 };
   assert.equal(leader.grant("1", session), null);
@@ -86,7 +86,7 @@ test("a grant beyond the allowance is refused until a lease ends, but a retry is
   assert.equal(leader.grant("fffff"), null);
 });
 
-test("beyond the allowance of replies, each session goes on with a few writes in flight", () => {
+test("when the limit on cached replies is reached, each session may still have a few writes in flight", () => {
   const leader = new Leader();
   const full = Math.ceil(allowancesOf(TINY).extraReplies / (WINDOW - ASSURED_REPLIES));
   const [first = 0, second = 0] = Array.from({ length: full }, () => {

@@ -32,7 +32,7 @@ function leaderOf(states: Record<string, StorageState>, transferMs = 300) {
   return { clock, targets, handOver };
 }
 
-test("UnfitLeaderHandOver: the voters that can write are tried in turn, until the node stops", () => {
+test("UnfitLeaderHandOver: a leader with a full disk tries to transfer to each healthy voter until it is stopped", () => {
   const { clock, targets, handOver } = leaderOf({ n1: "full" });
   clock.pass(3500);
   handOver.stop();
@@ -41,7 +41,7 @@ test("UnfitLeaderHandOver: the voters that can write are tried in turn, until th
   assert.deepEqual(targets, ["n2", "n3", "n2"]);
 });
 
-test("UnfitLeaderHandOver: every voter gets its turn, however long a transfer takes to fail", () => {
+test("UnfitLeaderHandOver: every voter is tried, however long a leadership transfer takes to fail", () => {
   for (let transferMs = 100; transferMs < 6000; transferMs += 200) {
     const { clock, targets } = leaderOf({ n1: "full" }, transferMs);
     clock.pass(30_000);
@@ -49,7 +49,7 @@ test("UnfitLeaderHandOver: every voter gets its turn, however long a transfer ta
   }
 });
 
-test("UnfitLeaderHandOver: the leader stays while no voter can write", () => {
+test("UnfitLeaderHandOver: leadership is not transferred while no voter can write to its disk", () => {
   const states: Record<string, StorageState> = { n1: "full", n2: "stalled", n3: "full" };
   const { clock, targets } = leaderOf(states);
   clock.pass(60_500);
@@ -59,7 +59,7 @@ test("UnfitLeaderHandOver: the leader stays while no voter can write", () => {
   assert.deepEqual(targets, ["n3"]);
 });
 
-test("UnfitLeaderHandOver: a brief shortage causes no transfer", () => {
+test("UnfitLeaderHandOver: a briefly full disk causes no leadership transfer", () => {
   const states: Record<string, StorageState> = { n1: "full" };
   const { clock, targets } = leaderOf(states);
   clock.pass(600);

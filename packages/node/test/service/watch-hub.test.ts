@@ -73,7 +73,7 @@ function revisionsOf(messages: readonly (WatchMessage | "compacted")[]): (number
   );
 }
 
-test("WatchHub: a compaction right behind a change takes it from nobody (etcd #18089)", () => {
+test("WatchHub: a compaction immediately after a change does not drop the change's event (etcd #18089)", () => {
   const watch = new WatchUnderTest();
   watch.watch();
   // A follower that was behind applies all of this in one turn.
@@ -97,7 +97,7 @@ test("WatchHub: a slow watcher is told that unread changes are compacted, and se
   assert.deepEqual(revisionsOf(watch.read()), ["compacted"]);
 });
 
-test("WatchHub: memory of compacted changes is given back once they were told", () => {
+test("WatchHub: compacted changes are freed once they have been delivered", () => {
   const watch = new WatchUnderTest();
   const watcher = watch.watch();
   assert.ok(watcher !== null);
@@ -118,7 +118,7 @@ test("WatchHub: memory of compacted changes is given back once they were told", 
   assert.equal(watch.store.machine.historyBytes, 0);
 });
 
-test("WatchHub: a deletion at the compacted revision is told (etcd #19179)", () => {
+test("WatchHub: a deletion at the compaction revision is delivered (etcd #19179)", () => {
   const watch = new WatchUnderTest();
   watch.put("k");
   watch.store.delete("k");
@@ -130,7 +130,7 @@ test("WatchHub: a deletion at the compacted revision is told (etcd #19179)", () 
   assert.equal(watch.watch({ startRevision: 1 }), null);
 });
 
-test("WatchHub: a watch of the future is told nothing before it begins (etcd #20221)", () => {
+test("WatchHub: a watch from a future revision gets no message before that revision (etcd #20221)", () => {
   const watch = new WatchUnderTest();
   watch.put("k");
   watch.watch({ startRevision: 5 });
@@ -155,7 +155,7 @@ test("WatchHub: a watch resumed at a lagging node gets no older changes (etcd #1
   assert.deepEqual(revisionsOf(watch.read()), [6, 6]);
 });
 
-test("WatchHub: among thousands of idle watchers, one that wants progress gets it in time", () => {
+test("WatchHub: requested progress notifications arrive on time despite thousands of idle watchers", () => {
   const watch = new WatchUnderTest();
   const idle = { key: bytes("k"), rangeEnd: new Uint8Array(0) };
   for (let count = 0; count < 5000; count++) watch.watch(idle);
@@ -167,7 +167,7 @@ test("WatchHub: among thousands of idle watchers, one that wants progress gets i
   }
 });
 
-test("WatchHub: no notice of progress overtakes the events before it (etcd #15220)", () => {
+test("WatchHub: a progress notification never overtakes earlier events (etcd #15220)", () => {
   const watch = new WatchUnderTest();
   watch.watch({ key: bytes("k"), rangeEnd: new Uint8Array(0) });
   const value = "v".repeat(200_000);
@@ -193,7 +193,7 @@ test("WatchHub: no notice of progress overtakes the events before it (etcd #1522
   assert.ok(notices > 0);
 });
 
-test("WatchHub: a quiet watch outlives a snapshot that is compacted where it has missed nothing", () => {
+test("WatchHub: an idle watch survives a snapshot install unless revisions that it missed are compacted", () => {
   const watch = new WatchUnderTest();
   watch.watch({ key: bytes("quiet"), rangeEnd: new Uint8Array(0) });
   const leader = storeAt(2);
@@ -212,7 +212,7 @@ test("WatchHub: a quiet watch outlives a snapshot that is compacted where it has
   assert.deepEqual(revisionsOf(watch.read()), ["compacted"]);
 });
 
-test("WatchHub: a slow reader of a large transaction gets it whole, swept or not (etcd #17529)", () => {
+test("WatchHub: a slow reader gets all events of a large transaction despite compaction (etcd #17529)", () => {
   const watch = new WatchUnderTest();
   watch.watch();
   const value = new Uint8Array(100_000);
@@ -242,7 +242,7 @@ test("WatchHub: a slow reader of a large transaction gets it whole, swept or not
   );
 });
 
-test("WatchHub: without watchers it reads no compacted change, at a stop or in a turn that was scheduled", () => {
+test("WatchHub: after the last watcher closes, neither shutdown nor a pending dispatch reads compacted changes", () => {
   const watch = new WatchUnderTest();
   const watcher = watch.watch();
   assert.ok(watcher !== null);
@@ -270,7 +270,7 @@ function nextOf({ hub }: WatchUnderTest, watcher: Watcher): WatchMessage {
 
 for (const startRevision of [0, 1]) {
   const who = startRevision === 0 ? "up to date" : "behind";
-  test(`WatchHub: watchers that are ${who} share a message only if it is the same for them`, () => {
+  test(`WatchHub: watchers that are ${who} share a message only if their events are identical`, () => {
     const watch = new WatchUnderTest();
     if (startRevision === 1) watch.put("a");
     const differences = [{ prevKv: true }, { noPut: true }, { rangeEnd: bytes("b") }];
@@ -296,7 +296,7 @@ for (const startRevision of [0, 1]) {
   });
 }
 
-test("WatchHub: a full message is not shared with a watcher that has more to come", () => {
+test("WatchHub: a size-limited message is not shared with a watcher that has more events pending", () => {
   const watch = new WatchUnderTest();
   const whole = opened(watch, { key: bytes("a"), rangeEnd: bytes("") });
   const torn = opened(watch);
@@ -310,7 +310,7 @@ test("WatchHub: a full message is not shared with a watcher that has more to com
   assert.equal(nextOf(watch, torn).revision, 1);
 });
 
-test("WatchHub: changes for many connections are sent in rounds, and delay no other key", () => {
+test("WatchHub: changes to a widely watched key are batched, and do not delay watches on other keys", () => {
   const watch = new WatchUnderTest();
   const only = (key: string): Partial<WatchRequest> => ({ key: bytes(key), rangeEnd: bytes("") });
   for (let at = 0; at < 200; at++) watch.watch(only("wide"));

@@ -78,7 +78,7 @@ class Leader {
   }
 }
 
-test("WorkWindow: users take turns at large writes, cheap ones pass them, and a connection keeps its order", () => {
+test("WorkWindow: costly writes are admitted round-robin by user, and cheap writes on other connections overtake them", () => {
   const leader = new Leader().load();
   for (const name of ["a1", "a2"]) leader.send(name, "10.0.0.1:1", pastReads(30));
   leader.send("a3, cheap", "10.0.0.1:1", PUT);
@@ -99,7 +99,7 @@ test("WorkWindow: users take turns at large writes, cheap ones pass them, and a 
   assert.ok([...leader.replies.values()].every(({ type }) => type === "TxnReply"));
 });
 
-test("WorkWindow: a user has at most its share of many moderate writes in the log", () => {
+test("WorkWindow: only a few of one user's moderately costly writes are in the log at a time", () => {
   const leader = new Leader().load();
   for (let at = 0; at < 40; at++) leader.send(`${at}`, `10.0.0.1:${at}`, pastReads(1));
   const rounds = times(12, () => leader.commit().length);
@@ -107,7 +107,7 @@ test("WorkWindow: a user has at most its share of many moderate writes in the lo
   assert.equal(leader.replies.size, 40);
 });
 
-test("WorkWindow: a caller that disconnects loses its queued writes, and its place among the large ones", () => {
+test("WorkWindow: a disconnected client's queued writes are dropped and do not delay other users", () => {
   const leader = new Leader().load();
   const context = contextOf();
   leader.send("a1", "10.0.0.1:1", pastReads(30));
@@ -123,7 +123,7 @@ test("WorkWindow: a caller that disconnects loses its queued writes, and its pla
   );
 });
 
-test("WorkWindow: an excessive transaction is refused before it enters the log, and later writes go on", () => {
+test("WorkWindow: a transaction over the work limit is refused before it enters the log, and later writes proceed", () => {
   const leader = new Leader().load();
   leader.send("excessive", "10.0.0.1:1", pastReads(600));
   leader.send("next", "10.0.0.1:1", PUT);
@@ -133,7 +133,7 @@ test("WorkWindow: an excessive transaction is refused before it enters the log, 
   assert.deepEqual(leader.commit(), ["next"]);
 });
 
-test("WorkWindow: the refusal of a write in a session holds for a copy that arrives later", () => {
+test("WorkWindow: a refused session write stays refused when a duplicate arrives later", () => {
   const leader = new Leader().load();
   const transaction = { ...PUT, failure: pastReads(600).success };
   leader.send("first", "10.0.0.1:1", transaction, SESSION);
@@ -146,7 +146,7 @@ test("WorkWindow: the refusal of a write in a session holds for a copy that arri
   assert.equal(leader.node.store.get(keyAt("p", 0)), null);
 });
 
-test("WorkWindow: a retry is never called notApplied if the original is applied, or ahead in the log", () => {
+test("WorkWindow: a retry is never reported as notApplied if the original is applied or already in the log", () => {
   const leader = new Leader();
   const reads = (revision: number): Transaction =>
     nested([...PUT.success, ...times(600, () => read(ALL, { revision }))]);
@@ -165,7 +165,7 @@ test("WorkWindow: a retry is never called notApplied if the original is applied,
   );
 });
 
-test("WorkWindow: deleting a range and comparing it first are exempt from the limit, but further scans are not", () => {
+test("WorkWindow: a range delete with one compare is exempt from the work limit, but further scans are not", () => {
   const { store } = new Leader().load().node;
   const limitedWork = (compares: number): number => {
     const estimate = store.workEstimate();
@@ -180,7 +180,7 @@ test("WorkWindow: deleting a range and comparing it first are exempt from the li
 
 const LONG = doing(...times(200, (at) => put(keyAt("l", at))));
 
-test("max-txn-ops: a leader allows what its own setting does, once every member is upgraded", () => {
+test("max-txn-ops: the leader's raised limit takes effect once every member is upgraded", () => {
   const verdictAt = (leader: Leader, transaction = LONG): string | undefined => {
     leader.send("long", "10.0.0.1:1", transaction);
     leader.commit();
@@ -252,7 +252,7 @@ test("work estimate: common transactions stay far below the limit, whatever else
   assert.ok(workOf(nested(sorts)) > LIMITS.transactionWork.value);
 });
 
-test("WorkWindow: an application's commands wait outside the log only after costly ones", () => {
+test("WorkWindow: application commands are throttled only if earlier commands were costly", () => {
   const admittedAfter = (replyBytes: number): number => {
     const { node } = new Leader();
     times(20, () => node.store.applicationCost.measureCommand(() => new Uint8Array(replyBytes)));

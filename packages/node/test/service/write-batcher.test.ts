@@ -65,7 +65,7 @@ class Leader {
   }
 }
 
-test("WriteBatcher: those of one turn share an entry, and each has its own answer", () => {
+test("WriteBatcher: writes from one event loop iteration share a log entry, and each gets its own result", () => {
   const leader = new Leader();
   const outcomes = leader.add(put("a"), put("b"), put("a"));
   assert.deepEqual([leader.entries.length, outcomes.length], [0, 0]);
@@ -87,7 +87,7 @@ test("WriteBatcher: those of one turn share an entry, and each has its own answe
   assert.equal(decodeCommand(leader.entries[1] ?? new Uint8Array(0)).kind, "put");
 });
 
-test("WriteBatcher: an entry stays small, and a large value goes by itself", () => {
+test("WriteBatcher: a batch is limited in size, and a large value gets its own log entry", () => {
   const leader = new Leader();
   leader.add(put("a", 30_000), put("b", 30_000), put("c", 30_000), put("d", 1_000_000), put("e"));
   leader.endTurn();
@@ -100,7 +100,7 @@ test("WriteBatcher: a value that fills an entry does not wait for the next batch
   assert.deepEqual(leader.sizes, [1, 1]);
 });
 
-test("WriteBatcher: where the entry is refused, every change is told so", () => {
+test("WriteBatcher: if the batch's proposal is refused, every write in it gets the refusal", () => {
   const leader = new Leader();
   leader.refuses = { kind: "notApplied", code: "overloaded", leaderId: null };
   const outcomes = leader.add(put("a"), put("b"));
@@ -108,7 +108,7 @@ test("WriteBatcher: where the entry is refused, every change is told so", () => 
   assert.deepEqual(outcomes, [leader.refuses, leader.refuses]);
 });
 
-test("WriteBatcher: what else is proposed comes behind them", () => {
+test("WriteBatcher: propose flushes pending writes at once, and they are not proposed again", () => {
   const leader = new Leader();
   leader.add(put("a"), put("b"));
   leader.batcher.propose();

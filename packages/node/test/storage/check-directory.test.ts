@@ -34,7 +34,7 @@ function withoutRights<Result>(folder: string, work: () => Result): Result {
   }
 }
 
-test("openStorage: data that may not be read is not called missing", async (t) => {
+test("openStorage: an unreadable directory is reported as a permission error, not as missing data", async (t) => {
   const directory = bootstrapped(t);
   const opening = withoutRights(directory, () => open(directory));
   await assert.rejects(opening, refusal("io", /EACCES/u, /is not lost/u));
@@ -42,13 +42,13 @@ test("openStorage: data that may not be read is not called missing", async (t) =
   await storage.close();
 });
 
-test("bootstrapDirectory: a folder that may not be looked into is not called empty", (t) => {
+test("bootstrapDirectory: an unreadable directory is reported as a permission error, not treated as empty", (t) => {
   const directory = bootstrapped(t);
   const attempt = (): unknown => bootstrapDirectory(bootstrapOptions(directory));
   withoutRights(directory, () => assert.throws(attempt, refusal("io", /EACCES/u, /is not lost/u)));
 });
 
-test("a data directory below a file, or behind a circle of links, is refused for that reason", async (t) => {
+test("a data directory path that contains a file or a symlink loop is refused with that reason", async (t) => {
   const folder = temporaryFolder(t);
   fs.writeFileSync(join(folder, "file"), "mine");
   fs.symlinkSync("circle", join(folder, "circle"));
@@ -65,7 +65,7 @@ test("a data directory below a file, or behind a circle of links, is refused for
   assert.deepEqual(fs.readdirSync(folder).toSorted(), ["circle", "file"]);
 });
 
-test("bootstrapDirectory: a folder in which none can be made is refused, not tried for ever", (t) => {
+test("bootstrapDirectory: fails instead of retrying forever if the directory cannot be created", (t) => {
   const missing = join(temporaryFolder(t), "missing");
   fs.symlinkSync(join(missing, "disk"), `${missing}-link`);
   const places = [`${missing}-link`, join(`${missing}-link`, "n1"), "/proc/quorate/n1"];
@@ -75,7 +75,7 @@ test("bootstrapDirectory: a folder in which none can be made is refused, not tri
   }
 });
 
-test("openStorage: a link to a disk that is not mounted is no absent directory", async (t) => {
+test("openStorage: a dangling symlink is reported as a possibly unmounted disk, not as a missing directory", async (t) => {
   const folder = temporaryFolder(t);
   fs.symlinkSync(join(folder, "unmounted", "n1"), join(folder, "n1"));
   await assert.rejects(
@@ -84,7 +84,7 @@ test("openStorage: a link to a disk that is not mounted is no absent directory",
   );
 });
 
-test("openStorage: a node that lost only its database is told from one that never was", async (t) => {
+test("openStorage: a directory with snapshots but no database is reported as damaged, not as new", async (t) => {
   const directory = bootstrapped(t);
   fs.mkdirSync(join(directory, "snapshots"));
   fs.renameSync(join(directory, "raft.db"), join(temporaryFolder(t), "raft.db"));

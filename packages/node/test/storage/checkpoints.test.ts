@@ -62,7 +62,7 @@ class Member {
   }
 }
 
-test("checkpoints: members that write the same bytes make theirs at different writes", (t) => {
+test("checkpoints: members with identical writes checkpoint at different, randomized points", (t) => {
   const [one = [], other = []] = ["n1", "n2"].map((name) => {
     const member = new Member(t, name);
     const writes = Array.from({ length: 100 }, (_, at) => at + 1).filter(() => member.append());
@@ -76,7 +76,7 @@ test("checkpoints: members that write the same bytes make theirs at different wr
   assert.ok(together.length <= 1, `both at ${together.join()}`);
 });
 
-test("checkpoints: a pause of the leader is not taken for a time without writes", (t) => {
+test("checkpoints: a short gap between writes does not trigger the idle checkpoint", (t) => {
   const member = new Member(t, "n1");
   const before = member.fileBytes;
   for (let write = 0; write < 8; write += 1) {

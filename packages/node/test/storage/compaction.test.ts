@@ -77,19 +77,19 @@ class AfterSnapshot {
   }
 }
 
-test("compaction: a write waits for 2 MiB of old rows, or for 64 KiB where the disk is slow", (t) => {
+test("log compaction: one step deletes 2 MiB of old rows, or 64 KiB on a slow disk", (t) => {
   assert.equal(new AfterSnapshot(t, QUICK_DISK_MS).close().removedRows * ROW_BYTES, 2 ** 21);
   assert.equal(new AfterSnapshot(t, SLOW_DISK_MS).close().removedRows * ROW_BYTES, 2 ** 16);
 });
 
-test("compaction: also on a slow disk old rows go twice as fast as new ones come", (t) => {
+test("log compaction: even on a slow disk, old rows are deleted twice as fast as new rows are written", (t) => {
   const storage = new AfterSnapshot(t, SLOW_DISK_MS);
   for (let batch = 0; batch < 5; batch += 1) storage.append(20);
   const { removedRows } = storage.close();
   assert.ok(removedRows >= 200 && removedRows < 250, `${removedRows} rows`);
 });
 
-test("compaction: a slow disk gives the same room back, in shorter steps", (t) => {
+test("log compaction: a slow disk reclaims the same space as a fast disk, in smaller steps", (t) => {
   const [quick, slow] = [QUICK_DISK_MS, SLOW_DISK_MS].map((sliceMs) => {
     const storage = new AfterSnapshot(t, sliceMs);
     return { wakeUps: storage.idle(), ...storage.close() };

@@ -22,7 +22,7 @@ function appendEntries(count: number): StorageWrite[] {
   ];
 }
 
-test("copy-on-write: a rollback that lacks space blocks commits until it has erased every frame", async (t) => {
+test("copy-on-write disk: after a rollback hits ENOSPC, commits fail until all stale WAL frames are erased", async (t) => {
   const directory = bootstrapped(t);
   const walPath = join(directory, "raft.db-wal");
   const { database } = openLogDatabase(
@@ -56,7 +56,7 @@ test("copy-on-write: a rollback that lacks space blocks commits until it has era
   assert.equal(reopened.recovered.entries.length, 1);
 });
 
-test("copy-on-write: a deletion that lacks space waits for it", async (t) => {
+test("copy-on-write disk: a file deletion that hits ENOSPC is retried until space is available", async (t) => {
   const disk = new SnapshotDisk(temporaryFolder(t), (error) => assert.fail(error));
   const file = disk.path("1-1.snap");
   fs.writeFileSync(file, "");

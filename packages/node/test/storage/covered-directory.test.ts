@@ -63,7 +63,7 @@ async function hiddenIndex(t: TestContext, directory: string): Promise<number> {
   return copy.recovered.snapshot.lastIncludedIndex;
 }
 
-test("covered directory: a new snapshot is not written to the volume", async (t) => {
+test("volume mounted over the data directory: a new snapshot is not written to the volume", async (t) => {
   const { directory, storage, volume, lost } = await member(t);
   const assertUnchanged = cover(directory, volume);
   await Promise.race([lost, makeSnapshot(storage, pointAt(2))]);
@@ -72,7 +72,7 @@ test("covered directory: a new snapshot is not written to the volume", async (t)
   assert.equal(await hiddenIndex(t, directory), 1);
 });
 
-test("covered directory: the switch to a finished snapshot does not delete the volume's", async (t) => {
+test("volume mounted over the data directory: switching snapshots deletes no file on the volume", async (t) => {
   const { directory, storage, volume, lost } = await member(t);
   await makeSnapshot(storage, pointAt(2));
   const assertUnchanged = cover(directory, volume);
@@ -87,7 +87,7 @@ test("covered directory: the switch to a finished snapshot does not delete the v
   assert.ok((await hiddenIndex(t, directory)) >= (isSwitched ? 2 : 1));
 });
 
-test("covered directory: neither a seal nor the shutdown touches the volume", async (t) => {
+test("volume mounted over the data directory: neither sealing for recovery nor shutdown changes the volume", async (t) => {
   const { directory, storage, volume, expectFailure } = await member(t);
   const assertUnchanged = cover(directory, volume);
   assert.throws(() => sealStoreOf(directory, storage.guard).seal({} as never), DIAGNOSIS);
@@ -97,7 +97,7 @@ test("covered directory: neither a seal nor the shutdown touches the volume", as
   assert.equal(await hiddenIndex(t, directory), 1);
 });
 
-test("covered directory: a directory that was moved away is not created again", async (t) => {
+test("a data directory that is moved while open is not re-created", async (t) => {
   const directory = bootstrapped(t);
   const failed = Promise.withResolvers<unknown>();
   const storage = await open(directory);
@@ -109,7 +109,7 @@ test("covered directory: a directory that was moved away is not created again", 
   assert.equal(fs.existsSync(directory), false);
 });
 
-test("covered directory: a waiting node neither stages a restore on the volume, nor deletes its journal", async (t) => {
+test("volume mounted over the data directory: a node waiting for a restore leaves the volume unchanged", async (t) => {
   const [directory, volume] = [join(temporaryFolder(t), "data"), temporaryFolder(t)];
   const blank = (await BlankDirectory.open(bootstrapOptions(directory))) ?? assert.fail();
   const state = { origin: "a", stateHash: "b", index: 1, term: 1 };
@@ -123,7 +123,7 @@ test("covered directory: a waiting node neither stages a restore on the volume, 
   assertUnchanged();
 });
 
-test("covered directory: the failure is reported once, and a write in flight is not acknowledged", async (t) => {
+test("volume mounted over the data directory: storage fails once, and a write in flight is not acknowledged", async (t) => {
   const directory = bootstrapped(t);
   const started = new Promise<Worker>((done) => process.once("worker", done));
   const events: string[] = [];
@@ -141,7 +141,7 @@ test("covered directory: the failure is reported once, and a write in flight is 
   assert.deepEqual(events, ["failed"]);
 });
 
-test("covered directory: a path that cannot be checked fails with the system's error", async (t) => {
+test("DirectoryGuard: a path that cannot be checked fails with the system's error", async (t) => {
   const directory = bootstrapped(t);
   const guard = new DirectoryGuard(directory);
   fs.rmSync(directory, { recursive: true });

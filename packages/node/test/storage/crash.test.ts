@@ -57,7 +57,7 @@ function expectedEntries(count: number): LogEntry[] {
 }
 
 // Rules: 55
-test("SqliteStorage: finds all that was durable after each of three SIGKILLs (Figure 2)", async (t) => {
+test("SqliteStorage: recovers every durable entry after each of three SIGKILLs (Figure 2)", async (t) => {
   const directory = bootstrapped(t);
   let durable = 0;
   for (let round = 1; round <= 3; round += 1) {
@@ -79,7 +79,7 @@ test("SqliteStorage: finds all that was durable after each of three SIGKILLs (Fi
 });
 
 // Rules: 58
-test("SqliteStorage: cuts a torn transaction and opens with what is before it", async (t) => {
+test("SqliteStorage: discards a torn transaction and recovers the entries before it", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
@@ -130,7 +130,7 @@ test("SqliteStorage: opens again when a second crash follows a torn transaction"
   await again.close();
 });
 
-test("SqliteStorage: refuses a write-ahead log with damage before its end, and stays so", async (t) => {
+test("SqliteStorage: refuses, at every start, a write-ahead log that is damaged before its last transaction", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
@@ -164,7 +164,7 @@ const BROKEN_DESCRIPTORS = [
 
 for (const [position, [what, message]] of BROKEN_DESCRIPTORS.entries()) {
   const skip = process.platform === "linux" ? false : "takes descriptors from /proc";
-  const title = `SqliteStorage: reports once that ${what} failed, and nothing as durable after it`;
+  const title = `SqliteStorage: after ${what} fails, the failure is reported once and no further write is acknowledged`;
   test(title, { skip }, async (t) => {
     const directory = bootstrapped(t);
     const writer = startProcess(t, directory, "break", String(position));

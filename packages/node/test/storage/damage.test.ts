@@ -72,7 +72,7 @@ async function assertRepaired(
 }
 
 // Rules: 58
-test("openStorage: cuts the log before an entry that changed, and votes only for logs beyond", async (t) => {
+test("openStorage: truncates the log before a corrupt entry, and records the log's former end as voteFloor", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 7);
   await assertRepaired(
@@ -83,19 +83,19 @@ test("openStorage: cuts the log before an entry that changed, and votes only for
   );
 });
 
-test("openStorage: takes currentTerm for the floor where the last entry itself changed", async (t) => {
+test("openStorage: uses currentTerm for voteFloor if the last entry itself is corrupt", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 8);
   await assertRepaired(directory, [3, 7], { index: 8, term: 4 }, /entry 8 does not match/u);
 });
 
-test("openStorage: cuts committed entries as well, where they are damaged", async (t) => {
+test("openStorage: truncates a corrupt entry even if it is committed", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 6);
   await assertRepaired(directory, [3, 5], { index: 8, term: 2 }, /entry 6 does not match/u);
 });
 
-test("openStorage: drops damaged entries that the snapshot replaces, and no vote with them", async (t) => {
+test("openStorage: drops corrupt entries that the snapshot covers, without restricting votes", async (t) => {
   for (const index of [4, 5]) {
     const directory = await withLog(t);
     flipEntry(directory, index);
@@ -103,7 +103,7 @@ test("openStorage: drops damaged entries that the snapshot replaces, and no vote
   }
 });
 
-test("openStorage: begins anew after the snapshot where its last entry is the damaged one", async (t) => {
+test("openStorage: starts with an empty log if the corrupt last entry is covered by the snapshot", async (t) => {
   const directory = await withLog(t, 6);
   const storage = await open(directory);
   const point = pointAt(6, 2);
@@ -120,14 +120,14 @@ test("openStorage: begins anew after the snapshot where its last entry is the da
   await repaired.close();
 });
 
-test("openStorage: finds damage on both sides of the snapshot", async (t) => {
+test("openStorage: repairs corrupt entries both before and after the snapshot index", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 4);
   flipEntry(directory, 7);
   await assertRepaired(directory, [5, 6], { index: 8, term: 2 }, /entry 7 does not match/u);
 });
 
-test("openStorage: goes on where a term falls, with a floor for its votes", async (t) => {
+test("openStorage: truncates the log at an entry whose term decreases, and sets voteFloor", async (t) => {
   const directory = await withLog(t);
   change(
     directory,
@@ -143,7 +143,7 @@ const MISSING_ROWS: readonly (readonly [string, string, RegExp])[] = [
   ["committed rows are missing at the end", "DELETE FROM log WHERE idx >= 6", /log ends at 5/u],
   ["the rows end before the snapshot", "DELETE FROM log WHERE idx >= 5", /log ends at 4/u],
   ["all rows are missing", "DELETE FROM log", /log ends at 3/u],
-  ["a row has another place", "UPDATE log SET idx = 80 WHERE idx = 8", /missing after entry 7/u],
+  ["a row has the wrong index", "UPDATE log SET idx = 80 WHERE idx = 8", /missing after entry 7/u],
 ];
 
 for (const [what, sql, message] of MISSING_ROWS) {
@@ -170,12 +170,12 @@ const PAGE_DAMAGE: readonly (readonly [string, (database: Buffer, log: LogPages)
     },
   ],
   [
-    "another page is taken for the last one of the log",
+    "the pointer to the log's last page is wrong",
     (database, { root, leaves }) =>
       database.writeUInt32BE(1 + (leaves[5] ?? 0) / PAGE_BYTES, root + 8),
   ],
   [
-    "the log seems to begin on another page",
+    "the pointer to the log's root page is wrong",
     (database, { root, leaves }) => {
       // In the schema's row, before the text.
       const place = database.indexOf("CREATE TABLE log (") - 1;
@@ -197,7 +197,7 @@ for (const [what, damage] of PAGE_DAMAGE) {
   });
 }
 
-test("openStorage: refuses tables that are not those that were made", async (t) => {
+test("openStorage: refuses a database whose table definitions have changed", async (t) => {
   // A column's name, and a constraint that every write would break.
   for (const text of ["votedFor    TEXT", "commitIndex >= 0"]) {
     const directory = await withLog(t);
@@ -211,7 +211,7 @@ test("openStorage: refuses tables that are not those that were made", async (t) 
   }
 });
 
-test("openStorage: calls a schema that no statement fits damaged, not a fault of the disk", async (t) => {
+test("openStorage: reports a corrupt column name as damaged data, not as an I/O error", async (t) => {
   const directory = await withLog(t);
   const path = join(directory, "raft.db");
   const database = fs.readFileSync(path);
@@ -220,7 +220,7 @@ test("openStorage: calls a schema that no statement fits damaged, not a fault of
   await assert.rejects(open(directory), { code: "damaged" });
 });
 
-test("openStorage: refuses a log whose only entry has the place of one that is replaced", async (t) => {
+test("openStorage: refuses a log whose only entry has been renumbered to a compacted index", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const point = pointAt(64, 2);
@@ -236,7 +236,7 @@ test("openStorage: refuses a log whose only entry has the place of one that is r
   await assert.rejects(open(directory), { code: "damaged", message: /last row/u });
 });
 
-test("openStorage: cuts the log before an entry whose kind changed", async (t) => {
+test("openStorage: truncates the log before an entry whose kind is corrupt", async (t) => {
   const directory = await withLog(t);
   const path = join(directory, "raft.db");
   const text = "commandentry 7 of term 2";
@@ -269,7 +269,7 @@ function logPages(path: string): LogPages {
   return { root, leaves: children.map((place) => (file.readUInt32BE(place) - 1) * PAGE_BYTES) };
 }
 
-test("openStorage: a directory that it refuses keeps every file (rule 58)", async (t) => {
+test("openStorage: deletes no file in a directory that it refuses (rule 58)", async (t) => {
   const directory = await withLog(t);
   const folder = join(directory, "snapshots");
   fs.copyFileSync(join(folder, "5-2.snap"), join(folder, "9-2.snap"));

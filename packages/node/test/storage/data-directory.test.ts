@@ -49,7 +49,7 @@ async function withLog(t: TestContext): Promise<string> {
   return directory;
 }
 
-test("bootstrapDirectory: makes the home of one node, with the first members", async (t) => {
+test("bootstrapDirectory: creates a node's data directory with the initial members", async (t) => {
   const directory = join(temporaryFolder(t), "deep", "down", "data");
   const identity = bootstrapDirectory(bootstrapOptions(directory));
   assert.deepEqual(fs.readdirSync(directory), ["raft.db"]);
@@ -66,7 +66,7 @@ test("bootstrapDirectory: makes the home of one node, with the first members", a
   await storage.close();
 });
 
-test("bootstrapDirectory: gives each directory an incarnation of its own (Diss. §3.8)", (t) => {
+test("bootstrapDirectory: gives each directory a unique incarnation id (Diss. §3.8)", (t) => {
   const folder = temporaryFolder(t);
   const incarnations = ["a", "b"].map(
     (name) => bootstrapDirectory(bootstrapOptions(join(folder, name))).incarnation,
@@ -92,7 +92,7 @@ test("bootstrapDirectory: refuses a directory with something else in it", (t) =>
   assert.deepEqual(fs.readdirSync(directory), ["notes.txt"]);
 });
 
-test("bootstrapDirectory: begins anew after a crash in the middle", async (t) => {
+test("bootstrapDirectory: succeeds after an earlier bootstrap crashed halfway", async (t) => {
   const directory = temporaryFolder(t);
   for (const name of ["raft.db.bootstrap-00", "raft.db.bootstrap-00-journal"]) {
     fs.writeFileSync(join(directory, name), "half a database");
@@ -226,7 +226,7 @@ test("openStorage: says which node has the directory open", async (t) => {
 });
 
 // Rules: 60
-test("openStorage: lets one of two openings at once win", async (t) => {
+test("openStorage: exactly one of two concurrent opens gets the lock", async (t) => {
   const directory = bootstrapped(t);
   const outcomes = await Promise.allSettled([open(directory), open(directory)]);
   const winners = outcomes.filter((outcome) => outcome.status === "fulfilled");
@@ -238,7 +238,7 @@ test("openStorage: lets one of two openings at once win", async (t) => {
   await winners[0]?.value.close();
 });
 
-test("openStorage: tries again if the opening that kept it out has lost too", async (t) => {
+test("openStorage: retries and succeeds once a competing open releases the database", async (t) => {
   const directory = bootstrapped(t);
   const rival = new SqliteDatabase(join(directory, "raft.db"));
   rival.prepare("SELECT * FROM meta").all();
@@ -258,7 +258,7 @@ test("openStorage: says that a SQLite tool has the database open", async (t) => 
 });
 
 // Rules: 60
-test("openStorage: refuses a directory whose holder is stopped, and takes it when it is dead", async (t) => {
+test("openStorage: refuses a directory locked by a suspended process, and opens it once that process is killed", async (t) => {
   const directory = bootstrapped(t);
   const program = fileURLToPath(import.meta.resolve("./storage-process.ts"));
   const holder = spawn(process.execPath, [...process.execArgv, program, directory, "hold"], {
@@ -288,7 +288,7 @@ test("openStorage: locks a directory whose path is too long for a socket", async
   await storage.close();
 });
 
-test("openStorage: answers on its lock whatever is sent there", async (t) => {
+test("openStorage: the lock socket still reports its holder after receiving garbage", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const socket = connect({ path: join(directory, "lock") });
@@ -302,7 +302,7 @@ test("openStorage: answers on its lock whatever is sent there", async (t) => {
   socket.destroy();
 });
 
-test("bootstrapDirectory: lets a server wait, without members, to be added (Diss. §4.2.1)", async (t) => {
+test("bootstrapDirectory: accepts an empty configuration for a server that waits to be added (Diss. §4.2.1)", async (t) => {
   const directory = join(temporaryFolder(t), "data");
   const configuration = configurationOf({ voters: [] });
   const addresses = new Map([["n4", "127.0.0.1:7004"]]);
@@ -314,7 +314,7 @@ test("bootstrapDirectory: lets a server wait, without members, to be added (Diss
 });
 
 // Rules: 60
-test("openStorage: counts the starts, durably, before anybody hears of one (rule 36)", async (t) => {
+test("openStorage: durably increments the boot number before returning (rule 36)", async (t) => {
   const directory = bootstrapped(t);
   for (let bootNumber = 1; bootNumber <= 3; bootNumber += 1) {
     const storage = await open(directory);
@@ -327,7 +327,7 @@ test("openStorage: counts the starts, durably, before anybody hears of one (rule
   }
 });
 
-test("SqliteStorage: remembers who its peers are", async (t) => {
+test("SqliteStorage: peer identities survive a crash", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   assert.equal(storage.peerIdentity("n2"), null);
@@ -378,7 +378,7 @@ async function ofFormat1(t: TestContext): Promise<string> {
   return directory;
 }
 
-test("openStorage: brings a directory of format 1 to this one", async (t) => {
+test("openStorage: migrates a format 1 directory to the current format", async (t) => {
   const directory = await ofFormat1(t);
   for (const bootNumber of [8, 9]) {
     const storage = await open(directory, { expect: { clusterId: "c1", nodeId: "n1" } });
@@ -398,7 +398,7 @@ test("openStorage: brings a directory of format 1 to this one", async (t) => {
   }
 });
 
-test("openStorage: brings format 1 to this one behind nothing that a crash cut short", async (t) => {
+test("openStorage: migration from format 1 leaves no torn transaction in the write-ahead log", async (t) => {
   const directory = await ofFormat1(t);
   const database = new SqliteDatabase(join(directory, "raft.db"));
   database.pragma("locking_mode = EXCLUSIVE");
@@ -419,7 +419,7 @@ test("openStorage: brings format 1 to this one behind nothing that a crash cut s
   assert.ok(behind.every((byte) => byte === 0));
 });
 
-test("openStorage: leaves a directory of format 1 as it is where it refuses it", async (t) => {
+test("openStorage: does not modify a format 1 directory that it refuses", async (t) => {
   const directory = await ofFormat1(t);
   const before = fs.readFileSync(join(directory, "raft.db"));
   await assert.rejects(
@@ -435,7 +435,7 @@ test("openStorage: leaves a directory of format 1 as it is where it refuses it",
   await assert.rejects(open(directory), storageError("damaged", /snapshot has 0 rows/u));
 });
 
-test("SqliteStorage: the directory's format rises with the store's level, and never falls", async (t) => {
+test("SqliteStorage: the directory's format version rises with the store level, and never decreases", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   assert.equal(storage.identity.formatVersion, 2);

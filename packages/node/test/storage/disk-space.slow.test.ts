@@ -42,7 +42,7 @@ async function deleteAndRecover(cluster: DaemonCluster): Promise<void> {
   await cluster.converged();
 }
 
-test("full disk: the compaction that the error names ends a shortage caused by history", async (t) => {
+test("full disk: if history filled the disk, the compaction suggested by the error frees it", async (t) => {
   const { cluster } = (await smallCluster(t, [64])) ?? {};
   if (cluster === undefined) return;
   await cluster.client.compact(await fill(cluster, 4));
@@ -54,7 +54,7 @@ for (const sizes of [
   [64, 64, 64],
   [256, 64, 64],
 ]) {
-  test(`full disk: disks of ${sizes.join(", ")} MiB refuse puts, and accept deletes after a crash`, async (t) => {
+  test(`full disk: nodes with full disks of ${sizes.join(", ")} MiB refuse puts, but accept deletes after a crash`, async (t) => {
     const { cluster } = (await smallCluster(t, sizes)) ?? {};
     if (cluster === undefined) return;
     await fill(cluster);
@@ -65,7 +65,7 @@ for (const sizes of [
   });
 }
 
-test("full disk: one small follower stops no writes, and catches up once the keys fit", async (t) => {
+test("full disk: one full follower does not block writes, and catches up after keys are deleted", async (t) => {
   const { cluster } = (await smallCluster(t, [256, 256, 48])) ?? {};
   if (cluster === undefined) return;
   await write(cluster, 50);
@@ -73,7 +73,7 @@ test("full disk: one small follower stops no writes, and catches up once the key
   await deleteAndRecover(cluster);
 });
 
-test("full disk: a node starts and frees its space although a foreign file has taken the rest", async (t) => {
+test("full disk: a node restarts and can free space although an unrelated file has filled the disk", async (t) => {
   const made = await smallCluster(t, [160]);
   if (made === null) return;
   const { cluster, ballast } = made;

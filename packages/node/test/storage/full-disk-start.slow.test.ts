@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { QUORATED } from "@quorate/testkit/quorated";
 import { smallDisk, useUpInodes } from "./small-disk.ts";
 
-test("quorated: on a full disk, it exits with the code that systemd's unit restarts", (t) => {
+test("quorated: a start on a full disk exits with code 75, so that systemd restarts it", (t) => {
   const disk = smallDisk(t);
   if (disk === null) return;
   useUpInodes(disk.ballast);

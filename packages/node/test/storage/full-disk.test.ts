@@ -17,7 +17,7 @@ import { bootstrapOptions, open } from "./data-place.ts";
 import { smallDisk, useUpInodes } from "./small-disk.ts";
 
 // Rules: 54
-test("SqliteStorage: waits on a full disk, and goes on when there is room (rule 54)", async (t) => {
+test("SqliteStorage: a write waits on a full disk, and completes when space is available (rule 54)", async (t) => {
   const disk = smallDisk(t);
   if (disk === null) return;
   const { directory, ballast } = disk;
@@ -44,7 +44,7 @@ test("SqliteStorage: waits on a full disk, and goes on when there is room (rule 
   await reopened.close();
 });
 
-test("LogDatabase: a checkpoint that finds no room leaves all in the log, and is done later (rule 54)", (t) => {
+test("LogDatabase: a checkpoint on a full disk leaves the WAL intact, and succeeds later (rule 54)", (t) => {
   const disk = smallDisk(t);
   if (disk === null) return;
   const { directory, ballast } = disk;
@@ -102,7 +102,7 @@ test("FileSnapshotStore: a snapshot that runs out of space is deleted", async (t
   await reopened.close();
 });
 
-test("openStorage: an unfinished snapshot that fills the disk gives up its room", async (t) => {
+test("openStorage: deletes a partial snapshot that fills the disk, and then starts", async (t) => {
   const disk = smallDisk(t);
   if (disk === null) return;
   const { directory, ballast } = disk;

@@ -18,7 +18,7 @@ function persistOf(records: Uint8Array | null): StorageWrite {
 }
 
 // Rules: 54
-test("LogDatabase: only a full disk lets a write wait, any other failure ends it (rule 54)", (t) => {
+test("LogDatabase: a commit that fails for a reason other than a full disk throws (rule 54)", (t) => {
   const options = {
     databasePath: join(bootstrapped(t), DATABASE_FILE),
     expect: {},
@@ -50,7 +50,7 @@ class DroppingWal extends WalFile {
 }
 
 // Rules: 54
-test("LogDatabase: a sync that fails for want of room is a failed sync, and never waited out (rule 54)", (t) => {
+test("LogDatabase: a sync that fails with ENOSPC is fatal and is not retried (rule 54)", (t) => {
   const wals: DroppingWal[] = [];
   const { database } = openLogDatabase(
     { databasePath: join(bootstrapped(t), DATABASE_FILE), expect: {}, sizeMaxBytes: null },

@@ -43,7 +43,7 @@ async function lose(t: TestContext, command: string) {
   return { directory, storage, loss };
 }
 
-test("lost files: an idle storage notices, and completes no further write", async (t) => {
+test("lost files: idle storage detects deleted or replaced files, and acknowledges no further write", async (t) => {
   await Promise.all(
     CHANGES.map(async ([command, expected]) => {
       const { storage, loss } = await lose(t, command);
@@ -62,7 +62,7 @@ test("lost files: the entries of a deleted write-ahead log survive a crash", asy
   assert.equal(reopened.recovered.entries.length, 2);
 });
 
-test("lost files: a deleted unfinished snapshot is only discarded", async (t) => {
+test("lost files: deleting a partial snapshot discards that snapshot without failing storage", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const discards: boolean[] = [];
@@ -103,13 +103,13 @@ test("lost files: a lost snapshot file is repaired by a new one at the same inde
   );
 });
 
-test("lost files: a snapshot file that was only touched is not lost", async (t) => {
+test("lost files: a snapshot file with only a changed timestamp is not reported as lost", async (t) => {
   const { storage } = await change(t, "touch -t 200101010000 snapshots/1-1.snap");
   assert.equal(await storage.snapshots.findLoss(), null);
   await storage.close();
 });
 
-test("lost files: a disk that is short of space closes a deleted snapshot, but not an intact one", async (t) => {
+test("lost files: reclaiming disk space closes a deleted snapshot file, but not an intact file", async (t) => {
   const { directory, storage, point } = await change(t, "true");
   const isOpen = (): boolean => {
     storage.volume.reclaim();
@@ -127,7 +127,7 @@ test("lost files: a disk that is short of space closes a deleted snapshot, but n
   await storage.close();
 });
 
-test("lost files: a repair waits for the target of a linked snapshot folder", async (t) => {
+test("lost files: a snapshot repair waits until the snapshot folder's symlink target exists", async (t) => {
   const { directory, storage, point } = await change(t, "rm -r snapshots; ln -s target snapshots");
   storage.whenLost((loss) => assert.fail(loss));
   const reported = new Promise((done) => storage.whenSnapshotLost(done));

@@ -230,7 +230,7 @@ class Life {
   }
 }
 
-test(`SimDisk: recovers what the real database does, through ${RUNS} lives of batches, crashes, torn writes and damage`, (t) => {
+test(`SimDisk: recovers the same state as SQLite in ${RUNS} random runs with crashes, torn writes and damage`, (t) => {
   const total = new Coverage();
   for (let run = 1; run <= RUNS; run++) {
     const folder = makeSimulationFolder();

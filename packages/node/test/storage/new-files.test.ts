@@ -73,7 +73,7 @@ function assertSyncedAround(calls: readonly string[], expected: RegExp): void {
 }
 
 // Rules: 57
-test("bootstrapDirectory: syncs the file before it has its name, and the folder after (rule 57)", (t) => {
+test("bootstrapDirectory: syncs the database before linking it into place, and the folder after (rule 57)", (t) => {
   const directory = join(temporaryFolder(t), "data");
   const calls = recordCalls(t);
   bootstrapDirectory(bootstrapOptions(directory));
@@ -82,7 +82,7 @@ test("bootstrapDirectory: syncs the file before it has its name, and the folder 
 });
 
 // Rules: 57
-test("FileSnapshotStore: syncs the file before it has its name, and the folder after (rule 57)", async (t) => {
+test("FileSnapshotStore: syncs a snapshot before renaming it, and the folder after (rule 57)", async (t) => {
   const directory = bootstrapped(t);
   const calls = recordCalls(t);
   const storage = await open(directory);
@@ -92,7 +92,7 @@ test("FileSnapshotStore: syncs the file before it has its name, and the folder a
   assert.ok(calls.includes(`sync ${directory}`), "the new folder's own name");
 });
 
-test("LogDatabase: the name of its log is on the disk before anything is committed (rule 57)", (t) => {
+test("LogDatabase: syncs a new WAL file and its folder before the first commit (rule 57)", (t) => {
   const directory = bootstrapped(t);
   const databasePath = join(directory, DATABASE_FILE);
   assert.equal(fs.existsSync(`${databasePath}-wal`), false);
@@ -105,7 +105,7 @@ test("LogDatabase: the name of its log is on the disk before anything is committ
   assert.deepEqual(calls, [`sync ${databasePath}-wal`, `sync ${directory}`]);
 });
 
-test("the log is private, also in a directory that others may read", async (t) => {
+test("database files have mode 0600, even in a world-readable directory", async (t) => {
   const directory = temporaryFolder(t);
   fs.chmodSync(directory, 0o755);
   bootstrapDirectory(bootstrapOptions(directory));

@@ -6,7 +6,7 @@ import type { Seal } from "../../src/storage/directory/seal.ts";
 import { SealedDirectory, sealStoreOf } from "../../src/storage/index.ts";
 import { bootstrapped, open } from "./data-place.ts";
 
-test("sealed directory: no file moves without a seal, or while the member still runs", async (t) => {
+test("SealedDirectory: moves no file if there is no recovery seal or the node is still running", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   assert.equal(await SealedDirectory.open(directory), null);
@@ -16,7 +16,7 @@ test("sealed directory: no file moves without a seal, or while the member still 
   await storage.close();
 });
 
-test("sealed directory: an unreadable seal is told from a damaged one, and neither is ignored", async (t) => {
+test("SealedDirectory: an unreadable seal file is an I/O error, and a malformed seal file is reported as damaged", async (t) => {
   const directory = bootstrapped(t);
   const path = join(directory, "recovery", "sealed.json");
   fs.mkdirSync(path, { recursive: true });

@@ -9,7 +9,7 @@ function unnamed(errno: number): Error {
   return Object.assign(new Error("UNKNOWN: unknown error, write"), { code: "UNKNOWN", errno });
 }
 
-test("errors: a used-up quota and a stale mount have their names, which Node does not know", (t) => {
+test("errors: EDQUOT and ESTALE are recognized although Node reports them as UNKNOWN", (t) => {
   if (process.platform !== "linux") {
     t.skip("the numbers are those of Linux");
     return;
@@ -21,7 +21,7 @@ test("errors: a used-up quota and a stale mount have their names, which Node doe
   assert.match(message, /user's disk quota is exhausted \(EDQUOT\)\. .*quota/u);
 });
 
-test("errors: what the machine is short of is no fault of the disk", () => {
+test("errors: running out of file descriptors or memory is not reported as a disk fault", () => {
   for (const code of ["EMFILE", "ENFILE", "ENOMEM"]) {
     const error = Object.assign(new Error(code), { code });
     const told = fromSystemError("/data/snapshots", "writing a snapshot", error);

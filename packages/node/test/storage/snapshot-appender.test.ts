@@ -102,14 +102,14 @@ class Scene {
   }
 }
 
-test("snapshot appender: a file is whole, wherever its content ends", async (t) => {
+test("snapshot appender: content that ends at or near a block boundary is stored intact", async (t) => {
   for (const edge of [FIRST_BLOCK, FIRST_BLOCK + 2 * BLOCK_BYTES]) {
     for (const off of [-1, 0, 1]) await new Scene(t).write(CONTENT.subarray(0, edge + off));
   }
 });
 
 test(
-  "snapshot appender: whole blocks go past the cache, and a sync follows all",
+  "snapshot appender: full blocks are written with O_DIRECT, followed by a final sync",
   { skip },
   async (t) => {
     const scene = new Scene(t).watch(t);
@@ -119,7 +119,7 @@ test(
   },
 );
 
-test("snapshot appender: the cache takes all where the file system offers no other way", async (t) => {
+test("snapshot appender: falls back to buffered writes if the file system rejects O_DIRECT", async (t) => {
   const scene = new Scene(t).watch(t);
   scene.refusesOpen = true;
   await scene.write();
@@ -127,7 +127,7 @@ test("snapshot appender: the cache takes all where the file system offers no oth
 });
 
 test(
-  "snapshot appender: a lack of memory is waited out, and an odd rest goes to the cache",
+  "snapshot appender: retries after ENOMEM, and falls back to buffered writes after an unaligned short write",
   { skip },
   async (t) => {
     const scene = new Scene(t).watch(t);
@@ -145,28 +145,36 @@ test("snapshot appender: a full disk discards the snapshot", { skip }, async (t)
   assert.deepEqual([await isOutOfSpace.promise, scene.writes], [true, []]);
 });
 
-test("snapshot appender: a disk that fails is not tried the other way", { skip }, async (t) => {
-  const scene = new Scene(t).watch(t);
-  scene.outcomes = ["EIO"];
-  scene.store.create(1, 1).write(CONTENT, () => assert.fail("it was not written"));
-  assert.match((await scene.failed.promise).message, /EIO/);
-  assert.deepEqual(scene.writes, []);
-});
-
-test("snapshot appender: given up it leaves no file and no descriptor", { skip }, async (t) => {
-  const scene = new Scene(t).watch(t);
-  const writer = scene.store.create(1, 1);
-  await new Promise<void>((done) => writer.write(CONTENT, done));
-  writer.abort();
-  await eventually("no file", () => (readdirSync(scene.disk.folder).length === 0 ? true : null));
-  assert.deepEqual(
-    scene.directHandles.map(({ fd }) => fd),
-    [-1],
-  );
-});
+test(
+  "snapshot appender: an EIO on a direct write is not retried as a buffered write",
+  { skip },
+  async (t) => {
+    const scene = new Scene(t).watch(t);
+    scene.outcomes = ["EIO"];
+    scene.store.create(1, 1).write(CONTENT, () => assert.fail("it was not written"));
+    assert.match((await scene.failed.promise).message, /EIO/);
+    assert.deepEqual(scene.writes, []);
+  },
+);
 
 test(
-  "snapshot appender: a file system that takes direct writes takes these",
+  "snapshot appender: an aborted snapshot leaves no file and no open descriptor",
+  { skip },
+  async (t) => {
+    const scene = new Scene(t).watch(t);
+    const writer = scene.store.create(1, 1);
+    await new Promise<void>((done) => writer.write(CONTENT, done));
+    writer.abort();
+    await eventually("no file", () => (readdirSync(scene.disk.folder).length === 0 ? true : null));
+    assert.deepEqual(
+      scene.directHandles.map(({ fd }) => fd),
+      [-1],
+    );
+  },
+);
+
+test(
+  "snapshot appender: a real file system with O_DIRECT support accepts the direct writes",
   { skip },
   async (t) => {
     const scene = new Scene(t);

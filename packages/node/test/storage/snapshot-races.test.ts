@@ -41,7 +41,7 @@ function openStore(t: TestContext, onFailure: (error: Error) => void = assert.if
   return { disk, store, files, switchTo, receive };
 }
 
-test("snapshot files: those that a newer snapshot has overtaken get no name", async (t) => {
+test("snapshot files: a snapshot that finishes after a newer snapshot is discarded", async (t) => {
   const { store, files, switchTo, receive } = openStore(t);
   const receiver = await receive();
   await switchTo(8);
@@ -51,7 +51,7 @@ test("snapshot files: those that a newer snapshot has overtaken get no name", as
   assert.deepEqual(files(), ["8-1.snap"]);
 });
 
-test("snapshot files: a partial one is deleted for space only if nobody is sending it", async (t) => {
+test("snapshot files: a partial snapshot is deleted to free space only if its transfer has stopped", async (t) => {
   for (const isAborted of [false, true]) {
     const { store, files, receive } = openStore(t);
     const receiver = await receive();
@@ -62,7 +62,7 @@ test("snapshot files: a partial one is deleted for space only if nobody is sendi
   }
 });
 
-test("snapshot files: a large one is synced as it arrives, and survives a stop during its check", async (t) => {
+test("snapshot files: a large incoming snapshot is synced as it arrives, and survives a stop during verification", async (t) => {
   const { disk, store, receive } = openStore(t);
   const syncs = t.mock.method(await fileHandles(), "datasync");
   const content = Buffer.alloc(2 * 1024 * 1024);
@@ -75,7 +75,7 @@ test("snapshot files: a large one is synced as it arrives, and survives a stop d
   assert.equal(part?.storedBytes, content.length);
 });
 
-test("snapshot files: a reader that closes twice does not close the file for another", async (t) => {
+test("snapshot files: closing one reader twice does not close the file for another reader", async (t) => {
   const { store, files, switchTo } = openStore(t);
   await switchTo(5);
   const [first, second] = [store.open(), store.open()];
@@ -87,7 +87,7 @@ test("snapshot files: a reader that closes twice does not close the file for ano
   assert.deepEqual(await new Promise((done) => second?.read(0, Buffer.alloc(100), done)), CONTENT);
 });
 
-test("snapshot files: an aborted writer does not report that its last write found no space", async (t) => {
+test("snapshot files: an aborted writer does not report ENOSPC from its last write", async (t) => {
   const { store, files } = openStore(t);
   const writes = t.mock.method(await fileHandles(), "write", () =>
     Promise.reject(systemError("ENOSPC")),
@@ -99,7 +99,7 @@ test("snapshot files: an aborted writer does not report that its last write foun
   await until("the deletion", () => writes.mock.callCount() > 0 && files().length === 0);
 });
 
-test("snapshot files: an abandoned one that finds no space does not end its successor", async (t) => {
+test("snapshot files: ENOSPC in an abandoned snapshot does not abort the next snapshot", async (t) => {
   const { store } = openStore(t);
   const [clock, full] = [new SimClock(), Promise.withResolvers<never>()];
   const writes = t.mock.method(await fileHandles(), "write", () => full.promise, { times: 1 });
@@ -128,7 +128,7 @@ test("snapshot files: an abandoned one that finds no space does not end its succ
   await store.close();
 });
 
-test("snapshot files: one that shrinks while it is read fails verification", async (t) => {
+test("snapshot files: a file that is truncated while being read fails verification", async (t) => {
   const { disk, store } = openStore(t);
   const name = await writeSnapshot(store, 5, 1, [CONTENT]);
   const path = disk.path("5-1.snap");
@@ -143,7 +143,7 @@ test("snapshot files: one that shrinks while it is read fails verification", asy
   );
 });
 
-test("snapshot files: a dangling link in place of a partial one is removed at the start", async (t) => {
+test("snapshot files: a dangling symlink named like a partial snapshot is removed at startup", async (t) => {
   const { disk, files } = openStore(t);
   fs.symlinkSync("gone", disk.path("5-1.snap.00.part"));
   assert.equal((await findSnapshots(disk.folder, pointAt(0, 0), null)).part, null);

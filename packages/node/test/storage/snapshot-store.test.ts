@@ -66,7 +66,7 @@ async function withSnapshot(t: TestContext): Promise<string> {
   return directory;
 }
 
-test("FileSnapshotStore: leaves one file for each state, and none of what was given up", async (t) => {
+test("FileSnapshotStore: keeps only the current snapshot, and deletes old and partial snapshot files", async (t) => {
   const directory = await withSnapshot(t);
   const folder = join(directory, "snapshots");
   assert.deepEqual(fs.readdirSync(folder), ["5-2.snap"]);
@@ -83,7 +83,7 @@ test("FileSnapshotStore: leaves one file for each state, and none of what was gi
   assert.deepEqual(fs.readdirSync(folder), ["8-2.snap", "notes.txt"]);
 });
 
-test("openStorage: hands on the snapshot that counts, though a newer file is there", async (t) => {
+test("openStorage: loads the snapshot that the database refers to, even if a newer file exists", async (t) => {
   const directory = await withSnapshot(t);
   const storage = await open(directory);
   await writeSnapshot(storage.snapshots, 8, 2, [new Uint8Array(3_000_000).fill(8)]);
@@ -103,7 +103,7 @@ test("openStorage: hands on the snapshot that counts, though a newer file is the
   assert.deepEqual(fs.readdirSync(join(image, "snapshots")), ["5-2.snap"]);
 });
 
-test("openStorage: refuses a snapshot with any byte changed, cut or gone (rule 58)", async (t) => {
+test("openStorage: refuses a corrupt, truncated or missing snapshot (rule 58)", async (t) => {
   const directory = await withSnapshot(t);
   const path = join(directory, "snapshots", "5-2.snap");
   const whole = fs.readFileSync(path);
@@ -125,7 +125,7 @@ test("openStorage: refuses a snapshot with any byte changed, cut or gone (rule 5
   await assert.rejects(open(directory), isDamaged);
 });
 
-test("FileSnapshotStore: a file gets its name only if the bytes on disk pass the check", async (t) => {
+test("FileSnapshotStore: a snapshot is renamed into place only if its bytes on disk pass verification", async (t) => {
   const directory = await withSnapshot(t);
   const folder = join(directory, "snapshots");
   const machine = new KvStateMachine();

@@ -45,7 +45,7 @@ storageContract("SqliteStorage", () => {
 });
 
 // Rules: S7
-test("SqliteStorage: shows currentTerm, votedFor and the log to any SQLite tool", async (t) => {
+test("SqliteStorage: currentTerm, votedFor and the log are readable with any SQLite tool", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   await persist(storage, { sequence: 1, hardState: TERM_1, entries: entriesOf(1, 1, 2) });
@@ -79,7 +79,7 @@ test("SqliteStorage: keeps the write-ahead log within its prefilled size", async
   await storage.close();
 });
 
-test("SqliteStorage: finds entries again after a checkpoint while idle", async (t) => {
+test("SqliteStorage: entries survive an idle checkpoint and a reopen", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const data = new Uint8Array(512 * 1024).fill(9);
@@ -94,7 +94,7 @@ test("SqliteStorage: finds entries again after a checkpoint while idle", async (
   await reopened.close();
 });
 
-test("SqliteStorage: keeps where members are reached, and changes of it", async (t) => {
+test("SqliteStorage: persists member addresses and their updates", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   assert.equal(storage.addresses.get("n2"), "127.0.0.1:7002");
@@ -142,7 +142,7 @@ test("SqliteStorage: refuses batches that would break the log, before storing th
   await reopened.close();
 });
 
-test("SqliteStorage: keeps a batch that finds no room, and stores it when there is some", async (t) => {
+test("SqliteStorage: holds batches while the disk is full, and stores them in order when space is available", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory, { sizeMaxBytes: 256 * 1024 });
   await persist(storage, { sequence: 1, hardState: TERM_1, entries: entriesOf(1, 1, 2) });
@@ -170,7 +170,7 @@ test("SqliteStorage: keeps a batch that finds no room, and stores it when there 
   await reopened.close();
 });
 
-test("SqliteStorage: gives up what finds no room when it is closed", async (t) => {
+test("SqliteStorage: closing discards a batch that is waiting for disk space", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory, { sizeMaxBytes: 256 * 1024 });
   const large: LogEntry = { index: 1, term: 1, kind: "command", data: new Uint8Array(1024 * 1024) };
@@ -264,7 +264,7 @@ class Model {
   }
 }
 
-test("SqliteStorage: is an array with a term, whatever is written and reopened", async (t) => {
+test("SqliteStorage: matches an in-memory model under random writes, snapshots and reopens", async (t) => {
   const folder = temporaryFolder(t);
   let run = 0;
   const property = fc.asyncProperty(fc.array(STEP, { maxLength: 12 }), async (steps) => {
@@ -299,7 +299,7 @@ test("SqliteStorage: is an array with a term, whatever is written and reopened",
   await fc.assert(property, { numRuns: sampled(12) });
 });
 
-test("SqliteStorage: removes what a snapshot replaced, and gives its room back", async (t) => {
+test("SqliteStorage: deletes entries covered by a snapshot, and shrinks the database", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const data = new Uint8Array(10_000).fill(5);
@@ -325,7 +325,7 @@ test("SqliteStorage: removes what a snapshot replaced, and gives its room back",
   assert.equal(database.pragma("integrity_check", { simple: true }), "ok");
 });
 
-test("SqliteStorage: ignores and removes what a crash left before the log's start", async (t) => {
+test("SqliteStorage: ignores and deletes compacted entries that a crash left behind", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   await persist(storage, { sequence: 1, hardState: TERM_1, entries: entriesOf(1, 1, 2000) });
@@ -353,7 +353,7 @@ test("SqliteStorage: ignores and removes what a crash left before the log's star
   assert.equal(after.prepare("SELECT min(idx) FROM log").pluck().get(), 1986);
 });
 
-test("SqliteStorage: refuses switches that would lose entries, before storing them", async (t) => {
+test("SqliteStorage: refuses a snapshot switch that would lose entries, before storing it", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const hardState: HardState = { currentTerm: 3, votedFor: "n1", commitIndex: 3 };

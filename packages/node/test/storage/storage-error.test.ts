@@ -5,13 +5,13 @@ import { InvariantError } from "../../src/raft/index.ts";
 import { fromSystemError } from "../../src/storage/failures/storage-error.ts";
 import { mockBuiltin, systemError } from "./system-faults.ts";
 
-test("fromSystemError: describes anything that was thrown, but never blames the disk for a bug", () => {
+test("fromSystemError: wraps any thrown value, but rethrows an InvariantError", () => {
   assert.equal(fromSystemError("data", "reading", "text").verb, "failed while reading (text)");
   const bug = new InvariantError("a bug");
   assert.throws(() => fromSystemError("data", "reading", bug), bug);
 });
 
-test("fromSystemError: denied access has a remedy even if no folder shows its owner", (t) => {
+test("fromSystemError: EACCES gets a remedy even if the folder's owner cannot be determined", (t) => {
   const denied = systemError("EACCES");
   mockBuiltin(t, fs, "statSync", () => {
     throw denied;
@@ -19,7 +19,7 @@ test("fromSystemError: denied access has a remedy even if no folder shows its ow
   assert.match(fromSystemError("data/n1", "reading", denied).remedy, /give this user read/u);
 });
 
-test("fromSystemError: a SQLite binary that does not load names glibc 2.34, and not the disk", () => {
+test("fromSystemError: a failure to load the SQLite binary mentions glibc 2.34, not the disk", () => {
   for (const [code, reason, advice] of [
     ["ERR_DLOPEN_FAILED", "libc.so.6: version `GLIBC_2.33' not found", /newer system/u],
     ["ERR_DLOPEN_FAILED", "libstdc++.so.6: version `GLIBCXX_3.4.29' not found", /newer system/u],

@@ -20,7 +20,7 @@ function batchAt(index: number, count = 1, bytes = 200): PersistBatch {
   return { sequence: index, hardState: null, entries };
 }
 
-test("thread channel: shared batches and messages come whole and in the order of their sending", (t) => {
+test("thread channel: shared-memory batches and port messages arrive intact and in order", (t) => {
   const { port1, port2 } = new MessageChannel();
   t.after(() => port1.close());
   const memory = channelMemory();
@@ -48,7 +48,7 @@ test("thread channel: shared batches and messages come whole and in the order of
   assert.equal(receiver.take(), null);
 });
 
-test("thread channel: a batch that comes just before the thread stops looking is not left behind", async (t) => {
+test("thread channel: a batch sent just before the receiver stops polling is still received", async (t) => {
   const { port1, port2 } = new MessageChannel();
   t.after(() => port1.close());
   const memory = channelMemory();
@@ -84,7 +84,7 @@ function interruptAt(step: number, interrupt: () => void, body: () => void): boo
   return left < 0;
 }
 
-test("thread channel: a batch is taken whichever of the thread's atomic operations it arrives before", async (t) => {
+test("thread channel: a batch is received in every interleaving with the receiver's atomic operations", async (t) => {
   for (let step = 0, wasReached = true; wasReached; step++) {
     const { port1, port2 } = new MessageChannel();
     t.after(() => port1.close());

@@ -8,7 +8,7 @@ import { until } from "@quorate/testkit/eventually";
 import type { VolumeSpace } from "../../src/storage/index.ts";
 import { bootstrapped, open } from "./data-place.ts";
 
-test("volume: snapshots on another file system are measured there, and each side has a reserve", async (t) => {
+test("volume: with snapshots on a second file system, both file systems are measured and have reserved space", async (t) => {
   const directory = bootstrapped(t);
   const other = ["/tmp", "/dev/shm"].find(
     (path) => fs.existsSync(path) && fs.statSync(path).dev !== fs.statSync(directory).dev,

@@ -156,7 +156,7 @@ function lacking(after: Image, before: Image, start: number): Image {
 }
 
 // Rules: 58
-test("WalFile: each byte that changes in a header before the last transaction is found (rule 58)", (t) => {
+test("WalFile: detects any corrupt header byte before the last transaction (rule 58)", (t) => {
   const place = new Place(t);
   const image = crashAfterVotes(place);
   const frames = walFrames(place.walPath);
@@ -173,7 +173,7 @@ test("WalFile: each byte that changes in a header before the last transaction is
 });
 
 // Rules: 58
-test("WalFile: a last transaction that lacks any one sector was cut short, which is no damage", (t) => {
+test("WalFile: a last transaction with any one sector missing counts as a torn write, not as damage", (t) => {
   const place = new Place(t);
   const { database } = place.open();
   let term = voteOften(database, 60);
@@ -200,7 +200,7 @@ test("WalFile: a last transaction that lacks any one sector was cut short, which
 });
 
 // Rules: 58
-test("WalFile: a commit that a sector splits is lost where its frame is whole (rule 58)", (t) => {
+test("WalFile: detects damage to a committed transaction whose commit header spans two sectors (rule 58)", (t) => {
   const place = new Place(t);
   const { database } = place.open();
   const term = voteOften(database, SPLIT_FRAME - 2);
@@ -226,7 +226,7 @@ test("WalFile: a commit that a sector splits is lost where its frame is whole (r
 });
 
 // Rules: 58
-test("LogDatabase: a second power cut meets nothing of what the first one cut short", (t) => {
+test("LogDatabase: a torn transaction is erased at startup, so a second power cut is also recoverable", (t) => {
   const place = new Place(t);
   const { database } = place.open();
   const term = voteOften(database, 60);
@@ -249,7 +249,7 @@ test("LogDatabase: a second power cut meets nothing of what the first one cut sh
 });
 
 // Rules: 58
-test("LogDatabase: a refusal for another reason keeps what proves the log damaged (rule 58)", (t) => {
+test("LogDatabase: opening with the wrong node id does not destroy the evidence of WAL damage (rule 58)", (t) => {
   const place = new Place(t);
   crashAfterVotes(place);
   flipByte(place.walPath, LOG_HEADER_BYTES - 1);
@@ -257,7 +257,7 @@ test("LogDatabase: a refusal for another reason keeps what proves the log damage
   assert.equal(place.outcome(), "damaged");
 });
 
-test("LogDatabase: a refusal leaves no file open", (t) => {
+test("LogDatabase: a refused open leaks no file descriptor", (t) => {
   if (!fs.existsSync(DESCRIPTORS)) {
     t.skip("the system does not tell which files are open");
     return;
@@ -273,7 +273,7 @@ test("LogDatabase: a refusal leaves no file open", (t) => {
 });
 
 // Rules: 58
-test("LogDatabase: nothing is left in the log of a write that found no room", (t) => {
+test("LogDatabase: a write that ran out of space leaves no frames in the WAL", (t) => {
   const place = new Place(t);
   const { database } = place.open();
   const term = voteOften(database, 10);
@@ -291,7 +291,7 @@ test("LogDatabase: nothing is left in the log of a write that found no room", (t
   assert.equal(place.outcome(), `term ${term + 1}`);
 });
 
-test("LogDatabase: nothing is left of a write that found no room at the beginning of a log", (t) => {
+test("LogDatabase: a write that ran out of space right after a checkpoint leaves the WAL empty", (t) => {
   const place = new Place(t);
   const { database } = place.open();
   const term = voteOften(database, 10);
@@ -308,7 +308,7 @@ test("LogDatabase: nothing is left of a write that found no room at the beginnin
   assert.equal(place.outcome(), `term ${term + 2}`);
 });
 
-test("WalFile.eraseAfter: clears a commit whose page found no room", (t) => {
+test("WalFile.eraseAfter: erases a commit frame whose page could not be written for lack of space", (t) => {
   const place = new Place(t);
   crashAfterVotes(place);
   const frames = walFrames(place.walPath);
@@ -329,7 +329,7 @@ test("WalFile.eraseAfter: clears a commit whose page found no room", (t) => {
   assert.deepEqual(walFrames(place.walPath), frames);
 });
 
-test("WalFile.eraseAfter: a log that cannot be filled up again will do, one that cannot be synced will not", (t) => {
+test("WalFile.eraseAfter: tolerates a failed preallocation, but throws on a failed sync", (t) => {
   const place = new Place(t);
   crashAfterVotes(place);
   const noRoom = Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
@@ -357,7 +357,7 @@ test("WalFile.eraseAfter: a log that cannot be filled up again will do, one that
 });
 
 // Rules: 58
-test("LogDatabase: a log that could not be judged is judged by the next start (rule 58)", (t) => {
+test("LogDatabase: if the WAL cannot be checked at one start, the next start detects its damage (rule 58)", (t) => {
   const place = new Place(t);
   crashAfterVotes(place);
   flipByte(place.walPath, LOG_HEADER_BYTES - 1);
@@ -374,7 +374,7 @@ test("LogDatabase: a log that could not be judged is judged by the next start (r
   assert.equal(place.outcome(), "damaged");
 });
 
-test("LogDatabase: a damaged log that SQLite cannot read outlives that (rule 58)", (t) => {
+test("LogDatabase: a damaged WAL that SQLite cannot read is preserved across starts (rule 58)", (t) => {
   const place = new Place(t);
   const { database } = place.open();
   assert.equal(database.commit([vote(1)]), true);
@@ -394,7 +394,7 @@ test("LogDatabase: a damaged log that SQLite cannot read outlives that (rule 58)
   assert.ok([place.walPath, `${place.walPath}.damaged`].some((path) => fs.existsSync(path)));
 });
 
-test("LogDatabase: a damaged log is kept as it was", (t) => {
+test("LogDatabase: a damaged WAL is kept unchanged under the suffix .damaged", (t) => {
   const place = new Place(t);
   crashAfterVotes(place);
   flipByte(place.walPath, LOG_HEADER_BYTES - 1);
@@ -405,7 +405,7 @@ test("LogDatabase: a damaged log is kept as it was", (t) => {
 });
 
 // Rules: 58
-test("WalFile: a log whose beginning is gone is damaged (rule 58)", (t) => {
+test("WalFile: a WAL whose beginning is zeroed is reported as damaged (rule 58)", (t) => {
   const place = new Place(t);
   const image = crashAfterVotes(place);
   for (const bytes of [LOG_HEADER_BYTES, SECTOR_BYTES, 4096]) {
@@ -419,7 +419,7 @@ test("WalFile: a log whose beginning is gone is damaged (rule 58)", (t) => {
 });
 
 // Rules: 58
-test("LogDatabase: that the log was cut is on the disk before it is filled up again", (t) => {
+test("LogDatabase: the WAL's truncation is synced before the file is preallocated again", (t) => {
   const place = new Place(t);
   crashAfterVotes(place);
   const sizes: string[] = [];
@@ -439,7 +439,7 @@ test("LogDatabase: that the log was cut is on the disk before it is filled up ag
   assert.deepEqual(sizes.slice(1, 3), ["synced at 0", "filled from 0"]);
 });
 
-test("LogDatabase: a start whose sync fails for want of room is not tried again", (t) => {
+test("LogDatabase: a sync that fails with ENOSPC at startup is not retried", (t) => {
   let syncs = 0;
   class FullWal extends WalFile {
     override sync(): void {
@@ -451,7 +451,7 @@ test("LogDatabase: a start whose sync fails for want of room is not tried again"
   assert.equal(syncs, 1);
 });
 
-test("WalFile: a file that ends inside a split commit frame has only lost its last transaction", (t) => {
+test("WalFile: a WAL truncated inside a commit frame that spans sectors loses only its last transaction", (t) => {
   const place = new Place(t);
   const { database } = place.open();
   const term = voteOften(database, SPLIT_FRAME);
@@ -462,7 +462,7 @@ test("WalFile: a file that ends inside a split commit frame has only lost its la
   assert.equal(place.outcome(), `term ${term - 1}`);
 });
 
-test("WalFile: a log without a header has no mark, and nothing to erase", (t) => {
+test("WalFile: on a WAL without a header, markOf returns null and eraseAfter changes nothing", (t) => {
   const { walPath } = new Place(t);
   for (const bytes of [Buffer.alloc(0), Buffer.alloc(SECTOR_BYTES)]) {
     fs.writeFileSync(walPath, bytes);

@@ -120,7 +120,7 @@ test(
 );
 
 test(
-  "bad input: a client that never reads is not read either, and is let go",
+  "bad input: a client that never reads its replies is throttled and then disconnected",
   { timeout: 60_000 },
   async (t) => {
     const target = await startTarget(t);
@@ -162,7 +162,7 @@ test(
 );
 
 test(
-  "bad input: 1,000 connections that say nothing are closed, and others are served",
+  "bad input: 1,000 silent connections are closed while other clients are served",
   { timeout: 60_000 },
   async (t) => {
     const target = await startTarget(t);

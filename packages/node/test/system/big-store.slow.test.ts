@@ -17,7 +17,7 @@ const PROBE = new URL("stall-probe.mjs", import.meta.url).href;
 const INSTALL_TIMEOUT_MS = 300_000;
 
 // Rules: 44
-test(`big store: ${KEYS} keys of 256 bytes: snapshot, a new member from it, and its restart`, async (t) => {
+test(`big store: with ${KEYS} keys of 256 bytes, a new member joins from a snapshot and restarts`, async (t) => {
   const folder = temporaryFolder(t);
   const stallFile = (id: string): string => join(folder, id);
   const cluster = await Daemons.start(t, {

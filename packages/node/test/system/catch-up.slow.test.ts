@@ -13,7 +13,7 @@ const CATCH_UP_TIMEOUT_MS = 120_000;
 
 /** With a window as long as what is missed the log is sent; with a short one, a snapshot. */
 for (const way of ["log", "snapshot"] as const) {
-  test(`catch-up: a follower stopped for ${MISSED} writes gets level by ${way} while the leader serves`, async (t) => {
+  test(`catch-up: a follower that missed ${MISSED} writes catches up by ${way} while the leader keeps serving`, async (t) => {
     const bytes = way === "log" ? 1024 * 1024 * 1024 : scaled(128, 256) * 1024;
     const flags = ["--snapshot-log-bytes", String(bytes)];
     const window = way === "log" ? [] : ["--trailing-entries", "10"];

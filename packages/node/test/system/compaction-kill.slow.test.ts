@@ -65,7 +65,7 @@ class KnowingWriter {
   }
 }
 
-test(`kill -9, ${KILLS} times among compactions and snapshots: no revision falls, nothing is lost or applied twice (etcd #13766, #14685, #17780)`, async (t) => {
+test(`${KILLS} SIGKILLs during compactions and snapshots lose or duplicate no write (etcd #13766, #14685, #17780)`, async (t) => {
   // One node: no other can mend what it gets wrong.
   const cluster = await Daemons.start(t, {
     flags: ["--snapshot-log-bytes=4096", "--trailing-entries=1"],

@@ -29,7 +29,7 @@ function filesIn(folder: string): string[] {
     .map(({ parentPath, name }) => join(parentPath, name));
 }
 
-test("compile cache: each program's second start uses it, and only its user has access", (t) => {
+test("compile cache: a program's second start hits the cache, which only its owner can access", (t) => {
   for (const program of ["bin/quorate.js", "bin/quorated.js", "dist/quorated.js"]) {
     const home = temporaryFolder(t);
     assert.deepEqual([start(home, program), start(home, program)], ["miss", "hit"], program);
@@ -37,7 +37,7 @@ test("compile cache: each program's second start uses it, and only its user has 
   }
 });
 
-test("compile cache: it works behind a link, as under systemd, and on a container's volume", (t) => {
+test("compile cache: works through a symlink, as under systemd, and on a container's volume", (t) => {
   const [volume, link] = [temporaryFolder(t), join(temporaryFolder(t), "link")];
   fs.chmodSync(volume, 0o1777);
   fs.symlinkSync(volume, link);
@@ -45,7 +45,7 @@ test("compile cache: it works behind a link, as under systemd, and on a containe
   assert.equal(start("", undefined, { XDG_CACHE_HOME: volume }), "hit");
 });
 
-test("compile cache: a damaged entry, or one of other code, is replaced", (t) => {
+test("compile cache: a damaged or mismatched cache entry is replaced", (t) => {
   const home = temporaryFolder(t);
   start(home);
   const files = filesIn(home).toSorted((a, b) => fs.statSync(a).size - fs.statSync(b).size);
@@ -60,14 +60,14 @@ test("compile cache: a damaged entry, or one of other code, is replaced", (t) =>
   }
 });
 
-test("compile cache: without a home, or when it is turned off, nothing is created", (t) => {
+test("compile cache: nothing is created without a home directory, or when the cache is disabled", (t) => {
   const home = temporaryFolder(t);
   for (const path of ["", join(home, "absent"), process.execPath]) assert.equal(start(path), "off");
   assert.equal(start(home, undefined, { NODE_DISABLE_COMPILE_CACHE: "1" }), "off");
   assert.deepEqual(fs.readdirSync(home), []);
 });
 
-test("compile cache: it is not used if others can write to it, or to a folder above it", (t) => {
+test("compile cache: is not used if other users can write to its folder or a parent folder", (t) => {
   const home = temporaryFolder(t);
   start(home);
   for (const name of [CACHE, ".cache", "."]) {
@@ -85,16 +85,20 @@ test("compile cache: it is not used if others can write to it, or to a folder ab
 
 const AS_ROOT = { skip: process.geteuid?.() === 0 ? false : "needs root" };
 
-test("compile cache: root neither uses nor creates one in another user's folder", AS_ROOT, (t) => {
-  for (const name of [CACHE, ".cache", "."]) {
-    const home = temporaryFolder(t);
-    fs.mkdirSync(join(home, name), { recursive: true, mode: 0o700 });
-    fs.chownSync(join(home, name), 12_345, 12_345);
-    assert.deepEqual([start(home), fs.readdirSync(join(home, name))], ["off", []], name);
-  }
-});
+test(
+  "compile cache: root neither uses nor creates a cache in another user's folder",
+  AS_ROOT,
+  (t) => {
+    for (const name of [CACHE, ".cache", "."]) {
+      const home = temporaryFolder(t);
+      fs.mkdirSync(join(home, name), { recursive: true, mode: 0o700 });
+      fs.chownSync(join(home, name), 12_345, 12_345);
+      assert.deepEqual([start(home), fs.readdirSync(join(home, name))], ["off", []], name);
+    }
+  },
+);
 
-test("compile cache: what earlier versions left is deleted once it is too large or too many", (t) => {
+test("compile cache: files from earlier versions are deleted once they exceed a size or count limit", (t) => {
   for (const [count, bytes] of [
     [4, 9e6],
     [600, 0],
@@ -109,7 +113,7 @@ test("compile cache: what earlier versions left is deleted once it is too large 
   }
 });
 
-test("compile cache: a full disk gets none, and a read-only one is only read", (t) => {
+test("compile cache: is not created on a full disk, and is still read on a read-only disk", (t) => {
   const disk = smallDisk(t, 160);
   if (disk === null) return;
   const home = dirname(disk.ballast);
@@ -121,7 +125,7 @@ test("compile cache: a full disk gets none, and a read-only one is only read", (
   assert.deepEqual([start(home), start(home, "bin/quorate.js")], ["hit", "miss"]);
 });
 
-test("compile cache: the libraries and an embedded node leave it off in their host", (t) => {
+test("compile cache: the libraries and an embedded node do not enable the cache in the host process", (t) => {
   const program = `
     import { getCompileCacheDir } from "node:module";
     import "quorate/client";
@@ -134,7 +138,7 @@ test("compile cache: the libraries and an embedded node leave it off in their ho
   assert.deepEqual([printed, fs.readdirSync(options.env.HOME)], ["undefined\n", []]);
 });
 
-test("compile cache: a stack trace has the same names and lines with it", (t) => {
+test("compile cache: stack traces are identical with a cold and a warm cache", (t) => {
   const hook = "data:text/javascript,process.stdout.write = () => console.error(new Error().stack)";
   const args = ["--import", hook, "dist/quorated.js", "--version"];
   const options = { cwd: ROOT, env: { HOME: temporaryFolder(t) }, encoding: "utf8" } as const;

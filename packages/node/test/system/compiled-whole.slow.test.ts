@@ -27,7 +27,7 @@ const HOOK = `
     console.log(JSON.stringify({ msg: "code", before, after }));
   });`;
 
-test("the daemon has code that has not run yet, and keeps it: an election waits for no compiler", async (t) => {
+test("the daemon compiles its code eagerly and keeps the bytecode, so an election needs no compilation", async (t) => {
   const hook = join(temporaryFolder(t), "tell-code.mjs");
   writeFileSync(hook, HOOK);
   const cache = { NODE_COMPILE_CACHE: temporaryFolder(t) };

@@ -31,7 +31,7 @@ function clientOf(t: TestContext, ...nodes: readonly Daemon[]): QuorateClient {
 }
 
 // Rules: 36
-test("copies: a disk that is reverted within one boot is refused, even once no peer remembers", async (t) => {
+test("disk rollback: a node whose disk was reverted is refused, and stays refused after its peers stop", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const victim = cluster.otherThan(await cluster.leader());
   const client = clientOf(t, ...cluster.ids.map((id) => cluster.node(id)));
@@ -62,7 +62,7 @@ test("copies: a disk that is reverted within one boot is refused, even once no p
 });
 
 // Rules: 17
-test("copies: a member that has what the cluster lost exits with a diagnosis, and keeps it", async (t) => {
+test("disk rollback: a member with committed entries that the cluster lost exits with a diagnosis and keeps its data", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   await cluster.converged();
   const [keeper, victim, absent] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];

@@ -12,7 +12,7 @@ import { startCluster } from "../../src/embedding/index.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
 
-test("startCluster: each fault replaces the leader, and no write is lost", async () => {
+test("startCluster: pausing, killing or partitioning the leader causes a failover and loses no write", async () => {
   const failures: Error[] = [];
   await using cluster = await startCluster({ daemons: true, onFailure: (e) => failures.push(e) });
   const { client } = cluster;
@@ -74,7 +74,7 @@ test("startCluster: each fault replaces the leader, and no write is lost", async
   await assert.rejects(cluster.heal(), /has been stopped/u);
 });
 
-test("startCluster: daemons take the options of embedded nodes, and explain a wrong one", async (context) => {
+test("startCluster: daemons accept the same options as embedded nodes, and report an invalid option", async (context) => {
   const restoreFrom = join(temporaryFolder(context), "backup");
   await using old = await startCluster({ size: 1 });
   await old.client.put("key", "saved", PATIENT);
@@ -92,7 +92,7 @@ test("startCluster: daemons take the options of embedded nodes, and explain a wr
   );
 });
 
-test("startCluster: before Node.js 24 it runs daemons, and SIGKILL of the test leaves nothing, even a paused node", async () => {
+test("startCluster: on Node.js before 24, SIGKILL of the test removes all daemons and files, even a paused node", async () => {
   const program = `Object.defineProperty(process.versions, "node", { value: "20.0.0" });
     const cluster = await require("quorate/node").startCluster({ size: 1, daemons: true });
     const status = (tries) => cluster.client.status(cluster.endpoints[0]).catch((error) => tries > 0 ? status(tries - 1) : Promise.reject(error));

@@ -83,7 +83,7 @@ function checkPromises(events: readonly TracedEvent[]): Promises {
 
 // Rules: 2, 55
 test(
-  "durability: each append and each vote is synced between its request and its promise (§5.1)",
+  "durability: each append and each vote is synced before its reply is sent (§5.1)",
   { skip: hasStrace ? false : "strace is not installed" },
   async (t) => {
     const folder = temporaryFolder(t);

@@ -30,7 +30,7 @@ test("embedding: a host that handles uncaught exceptions learns of a failure, an
   assert.equal(printed, "ApplicationError halfway\nfailed,failed 1\n");
 });
 
-test("embedding: a failure that nobody handles ends the host", async () => {
+test("embedding: an unhandled node failure terminates the host process", async () => {
   const program = `${FAILING_CLUSTER}
     process.on("exit", () => rmSync(dirname(cluster.nodes[0].status().dataDirectory), { recursive: true }));
     import { rmSync } from "node:fs";
@@ -39,7 +39,7 @@ test("embedding: a failure that nobody handles ends the host", async () => {
   await assert.rejects(runHost(program), { code: 1, stderr: /apply\(\) threw Error: halfway/u });
 });
 
-test("embedding: nodes change nothing in their host, and leave nothing behind", async () => {
+test("embedding: nodes do not change the host's process settings, and leave no timers after stopping", async () => {
   const printed = await runHost(`
     import { syncBuiltinESMExports } from "node:module";
     import { setImmediate as turn } from "node:timers/promises";

@@ -6,7 +6,7 @@ import { Daemons } from "@quorate/testkit/daemons";
 import { readRecorded } from "../etcd-model/recording/recorded.ts";
 import { ServerAsEtcd } from "../etcd-model/server-as-etcd.ts";
 
-test("a server and the client library answer 2,000 operations as etcd did", async (t) => {
+test("a server and the client library give the same results as etcd for 2,000 recorded operations", async (t) => {
   const cluster = await Daemons.start(t);
   await using server = new ServerAsEtcd(cluster.node("n1").address);
   // A new store keeps history from when it takes transactions, a moment after its election.
@@ -29,7 +29,7 @@ function summaryOf({ kvs, count, more }: Omit<ListAnswer, "kind">): unknown {
 }
 
 // The store of the recording is too small for the client to merge sorted parts.
-test("a list that comes in several parts is sorted and cut as a transaction's range", async (t) => {
+test("a paginated list is sorted and limited the same way as a range in a transaction", async (t) => {
   const { client } = await Daemons.start(t);
   for (let count = 0; count < 17; count += 1) {
     await client.put(`key ${(count * 7) % 12}`, Buffer.alloc(64 * 1024, count % 5));

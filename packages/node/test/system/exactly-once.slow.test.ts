@@ -47,7 +47,7 @@ async function openSession(sender: DirectSender, cluster: Daemons): Promise<numb
 }
 
 // Rules: 50, S8f
-test(`exactly once: ${INCREMENTS} increments, each sent twice to random nodes through ${KILLS} leader kills, count exactly`, async (t) => {
+test(`exactly once: ${INCREMENTS} writes, each sent twice, are applied once despite ${KILLS} leader kills`, async (t) => {
   const flags = ["--snapshot-log-bytes", "65536", "--trailing-entries", "100"];
   const cluster = await Daemons.start(t, { size: 3, flags });
   const sender = new DirectSender();
@@ -90,7 +90,7 @@ test(`exactly once: ${INCREMENTS} increments, each sent twice to random nodes th
   );
 });
 
-test("exactly once: 600 callers of one client, in its several sessions through leader kills, count exactly", async (t) => {
+test("exactly once: writes by 600 concurrent callers of one client are applied once despite leader kills", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
   t.after(() => client.close());

@@ -25,7 +25,7 @@ async function allCaughtUp(cluster: Daemons): Promise<void> {
 }
 
 // Rules: 61
-test(`failover: ${KILLS} leaders die by SIGKILL under a writer, and no acknowledged write is lost`, async (t) => {
+test(`failover: no acknowledged write is lost when the leader is killed ${KILLS} times under load`, async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const client = new QuorateClient({
     endpoints: cluster.endpoints,

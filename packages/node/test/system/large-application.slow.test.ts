@@ -33,7 +33,7 @@ function command(first: number, count: number): Uint8Array {
 }
 
 test(
-  "an application of 500 MB: no election, one snapshot to join, and no second copy",
+  "a 500 MB application state is snapshotted and sent to a new member without an election or doubled memory",
   { skip, timeout: 600_000 },
   async (t) => {
     const folder = temporaryFolder(t);

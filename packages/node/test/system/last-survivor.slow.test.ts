@@ -27,7 +27,7 @@ function valueIn(reply: ClientReply): string {
   return Buffer.from(reply.found?.value ?? []).toString();
 }
 
-test("last survivor: it has what was committed, after an orderly end and after a crash", async (t) => {
+test("a node restarted without its peers serves committed data, after both a clean stop and a crash", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 20_000 });
   t.after(() => client.close());

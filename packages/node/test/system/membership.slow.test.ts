@@ -76,7 +76,7 @@ function settledWith(
 const WRITES_BETWEEN = scaled(15, 50);
 
 // Rules: S22, S25
-test("membership: 3 nodes grow to 5 and shrink to 3, the leader among the removed, under a writer", async (t) => {
+test("membership: growing from 3 to 5 nodes and back, removing the leader, loses no acknowledged write", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const client = clientOf(t, cluster);
   const writer = new Writer(clientOf(t, cluster));
@@ -137,13 +137,14 @@ function phaseOf(now: NodeStatus, newcomer: string): number {
 }
 
 // Rules: S23a, S23b, S23c, S23d, S23e
-test("membership: a leader dies in the middle of a change: it is finished or undone", async (t) => {
+test("membership: a change is either completed or rolled back if the leader is killed midway", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const client = clientOf(t, cluster, 2000);
   for (const [phase, point] of PHASES.entries()) {
     const row = `S23${"abcde"[phase] ?? ""}`;
-    await t.test(`membership: ${row}, with a change at "${point}"`, (inner) =>
-      killLeaderAt(inner, cluster, client, phase),
+    await t.test(
+      `membership: ${row}, a change completes or rolls back if the leader dies at "${point}"`,
+      (inner) => killLeaderAt(inner, cluster, client, phase),
     );
   }
 });
@@ -205,7 +206,7 @@ async function killLeaderAt(
 }
 
 // Rules: 36
-test("membership: a node wiped with rm -rf is refused, and its successor takes its place", async (t) => {
+test("membership: a node wiped with rm -rf is refused, and can be replaced by a new node", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const client = clientOf(t, cluster);
   await client.put("kept", "1");

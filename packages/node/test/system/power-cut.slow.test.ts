@@ -115,7 +115,7 @@ function readKept(folder: string): Run {
 }
 
 test(
-  "power cut: after every write to the disk, nothing acknowledged is lost (Raft §5.1)",
+  "power cut: a cut after any disk write loses no acknowledged write (Raft §5.1)",
   { skip },
   async (t) => {
     const run = KEPT === undefined ? await scriptedRun(t, {}) : readKept(KEPT);
@@ -138,7 +138,7 @@ test(
 /** Whether the test above can fail: asked in the long form only. */
 const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
 test(
-  "power cut: with synchronous=OFF and no sync of its own, the same run loses what it acknowledged",
+  "power cut: with all syncs disabled, the check detects a lost acknowledged write",
   { skip: isLong ? skip : "in the long form only: npm run prove -- long" },
   async (t) => {
     const { directory, traces } = await scriptedRun(t, {

@@ -69,7 +69,7 @@ test("quorated: a follower that finds the leader's process gone campaigns at onc
   assert.ok(found.length > 0, "nobody found the process gone");
 });
 
-test("quorated: a second signal while it stops ends it at once, and a restart finds all", async (t) => {
+test("quorated: a second signal during shutdown exits at once, and no data is lost", async (t) => {
   const daemon = await (await Daemons.start(t)).leader();
   const client = await RawClient.connect(daemon.address);
   const put = await client.ask({ type: "Put", key: bytes("k"), value: bytes("v") });
@@ -89,7 +89,7 @@ test("quorated: a second signal while it stops ends it at once, and a restart fi
 });
 
 // Rules: 54
-test("quorated: a failed write ends it with the reason, even if the log cannot be written", async (t) => {
+test("quorated: a failed disk write aborts the process, even if the error cannot be logged", async (t) => {
   if (spawnSync("prlimit", ["--version"]).error !== undefined) {
     t.skip("prlimit, which makes writes fail, is not installed");
     return;
@@ -120,7 +120,7 @@ test("quorated: a failed write ends it with the reason, even if the log cannot b
   }
 });
 
-test("quorated: faults in its configuration are told at once and exit 2", () => {
+test("quorated: reports all configuration errors together and exits with code 2", () => {
   const { status, stderr } = refusal("--name", "?", "--tick-ms", "0", "--nope");
   assert.equal(status, 2);
   for (const key of ["name", "tick-ms", "nope", "data-dir", "cluster-id", "initial-cluster"]) {
@@ -128,7 +128,7 @@ test("quorated: faults in its configuration are told at once and exit 2", () => 
   }
 });
 
-test("quorated: a folder or port in use, or of another cluster, exits 9 with a remedy", async (t) => {
+test("quorated: exits with code 9 if the data directory or port is in use, or the data is another cluster's", async (t) => {
   const holder = await (await Daemons.start(t)).leader();
   const [otherPort] = await freePorts(1);
   const flagsIn = (folder: string, clusterId = "test"): string[] => [

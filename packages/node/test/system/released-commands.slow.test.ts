@@ -17,7 +17,7 @@ const SETTINGS = { ...FREQUENT_SNAPSHOTS, "hold-upgrades": true };
 
 testWith(
   "e4499008",
-  "commands are retried only once a held upgrade is finished",
+  "application commands are retried automatically only after a held upgrade is finished",
   async (t, programs) => {
     const released = (await import(programs.embedding ?? "")) as typeof today;
     const members = await EmbeddedMembers.prepare(t, 3);

@@ -89,14 +89,14 @@ async function surviveUpgrade(t: TestContext, programs: ReleasedPrograms): Promi
 for (const release of RELEASES) {
   testWith(
     release,
-    "its nodes serve today's client, and their data survives a crash and an upgrade",
+    "old nodes serve the current client, and their data survives a crash and an upgrade",
     surviveUpgrade,
   );
 }
 
 testWith(
   "179b542",
-  "both clients use the whole store on both servers, which keeps history and leases",
+  "old and new clients work with the other version's server, and the upgrade keeps history and leases",
   async (t, programs) => {
     const cluster = await Daemons.start(t, { program: programs.quorated, flags: FLAGS });
     const library = await releasedLibrary(programs);

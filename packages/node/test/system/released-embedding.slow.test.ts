@@ -15,7 +15,7 @@ import {
 
 const TODAY = new URL("../../src/embedding/index.ts", import.meta.url).href;
 
-testWith("179b542", "the embedding example of its manual runs unchanged", async () => {
+testWith("179b542", "the embedding example from that release's manual runs unchanged", async () => {
   const show = ["-C", import.meta.dirname, "show", "179b542:docs/examples/counter.ts"];
   const example = stripTypeScriptTypes(execFileSync("git", show, { encoding: "utf8" }));
   const program = example.replaceAll('"quorate/node"', JSON.stringify(TODAY));
@@ -37,7 +37,7 @@ class CopyingCounter extends Counter {
 
 testWith(
   "179b542",
-  "embedded members are upgraded one at a time, and may gain a hash",
+  "embedded members survive a rolling upgrade that also adds an application hash",
   async (t, { embedding }) => {
     const released = (await import(embedding ?? "")) as typeof Embedding;
     const members = await EmbeddedMembers.prepare(t, 3);

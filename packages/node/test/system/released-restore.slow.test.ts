@@ -55,13 +55,13 @@ async function checkStore(client: today.QuorateClient, first: number): Promise<v
   });
 }
 
-test("large revisions: today's client", (t) => check(t, today, true));
+test("the current client handles revisions beyond 32 bits", (t) => check(t, today, true));
 
 for (const commit of ["787ceaa", "179b542"] as const) {
   const released = releasedPrograms(commit);
   const skip = typeof released === "string" ? released : false;
 
-  test(`large revisions: the client of ${commit}`, { skip }, async (t) => {
+  test(`the client of release ${commit} handles revisions beyond 32 bits`, { skip }, async (t) => {
     assert.ok(typeof released !== "string");
     await check(t, await releasedLibrary(released), commit === "179b542");
   });

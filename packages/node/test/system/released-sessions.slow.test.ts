@@ -10,51 +10,59 @@ for (const commit of ["787ceaa", "179b542"] as const) {
   const released = releasedPrograms(commit);
   const skip = typeof released === "string" ? released : false;
 
-  test(`after a rebuild, a client of ${commit} shares no session`, { skip }, async (t) => {
-    assert.ok(typeof released !== "string");
-    const { QuorateClient: OldClient } = await import(released.client);
-    const [config] = await localConfigs(t, 1);
-    const first = await startOne(t, config);
-    const connect = (): QuorateClient => {
-      const client = new OldClient({ endpoints: [first.listenAddress], timeoutMs: 20_000 });
-      t.after(() => client.close());
-      return client;
-    };
-    const veteran = connect();
-    await veteran.put("k", "before");
-    await first.stop();
-    rmSync(config.dataDirectory, { recursive: true });
-    await startOne(t, config);
+  test(
+    `after a cluster is wiped, a client of release ${commit} does not reuse another client's session`,
+    { skip },
+    async (t) => {
+      assert.ok(typeof released !== "string");
+      const { QuorateClient: OldClient } = await import(released.client);
+      const [config] = await localConfigs(t, 1);
+      const first = await startOne(t, config);
+      const connect = (): QuorateClient => {
+        const client = new OldClient({ endpoints: [first.listenAddress], timeoutMs: 20_000 });
+        t.after(() => client.close());
+        return client;
+      };
+      const veteran = connect();
+      await veteran.put("k", "before");
+      await first.stop();
+      rmSync(config.dataDirectory, { recursive: true });
+      await startOne(t, config);
 
-    const newcomer = connect();
-    for (const key of ["a", "b", "c"]) await newcomer.put(key, "newcomer");
-    await veteran.put("k", "after");
-    assert.equal(Buffer.from((await newcomer.get("k")).found?.value ?? []).toString(), "after");
-  });
+      const newcomer = connect();
+      for (const key of ["a", "b", "c"]) await newcomer.put(key, "newcomer");
+      await veteran.put("k", "after");
+      assert.equal(Buffer.from((await newcomer.get("k")).found?.value ?? []).toString(), "after");
+    },
+  );
 }
 
 const released = releasedPrograms("179b542");
 const skip = typeof released === "string" ? released : false;
 
-test("locks of 179b542 and of today exclude each other", { skip }, async (t) => {
-  assert.ok(typeof released !== "string");
-  const { QuorateClient: OldClient } = await import(released.client);
-  const options = { endpoints: (await startServers(t, 1)).map((one) => one.listenAddress) };
-  const clients: QuorateClient[] = [new OldClient(options), new QuorateClient(options)];
-  t.after(() => Promise.all(clients.map((client) => client.close())));
-  for (const [holder, waiter] of [clients, clients.toReversed()]) {
-    assert.ok(holder !== undefined && waiter !== undefined);
-    const lock = await holder.lock("m");
-    await assert.rejects(waiter.lock("m", { timeoutMs: 300 }), { code: "timeout" });
-    const queued = async (count: number) =>
-      (await holder.list({ prefix: "m/" })).count === count || null;
-    await eventually("the waiter to leave", () => queued(1));
-    const waiting = waiter.lock("m");
-    await eventually("the waiter", () => queued(2));
-    assert.equal((await waiter.leader("m"))?.createRevision, lock.token);
-    await lock.release();
-    const next = await waiting;
-    assert.ok(next.token > lock.token);
-    await next.release();
-  }
-});
+test(
+  "clients of release 179b542 and of the current version cannot hold the same lock at once",
+  { skip },
+  async (t) => {
+    assert.ok(typeof released !== "string");
+    const { QuorateClient: OldClient } = await import(released.client);
+    const options = { endpoints: (await startServers(t, 1)).map((one) => one.listenAddress) };
+    const clients: QuorateClient[] = [new OldClient(options), new QuorateClient(options)];
+    t.after(() => Promise.all(clients.map((client) => client.close())));
+    for (const [holder, waiter] of [clients, clients.toReversed()]) {
+      assert.ok(holder !== undefined && waiter !== undefined);
+      const lock = await holder.lock("m");
+      await assert.rejects(waiter.lock("m", { timeoutMs: 300 }), { code: "timeout" });
+      const queued = async (count: number) =>
+        (await holder.list({ prefix: "m/" })).count === count || null;
+      await eventually("the waiter to leave", () => queued(1));
+      const waiting = waiter.lock("m");
+      await eventually("the waiter", () => queued(2));
+      assert.equal((await waiter.leader("m"))?.createRevision, lock.token);
+      await lock.release();
+      const next = await waiting;
+      assert.ok(next.token > lock.token);
+      await next.release();
+    }
+  },
+);

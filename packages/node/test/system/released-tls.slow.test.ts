@@ -9,7 +9,7 @@ import { localConfigs, startOne } from "../server/local-servers.ts";
 for (const release of RELEASES) {
   testWith(
     release,
-    "its node replicates with one that has a certificate, which falls back to plaintext",
+    "a current node with a certificate falls back to plaintext to replicate with an old node",
     async (t, programs) => {
       let old: Daemon | null = null;
       // The hooks of a test run in their order: its folder goes after the process in it.
@@ -43,7 +43,7 @@ for (const release of RELEASES) {
 
   testWith(
     release,
-    "its client is told what to do by a node that requires TLS",
+    "an old client gets upgrade instructions from a node that requires TLS",
     async (t, programs) => {
       const [config] = await localConfigs(t, 1);
       const { listenAddress } = await startOne(t, await withCertificate(config, true));

@@ -77,7 +77,7 @@ test(
 
 testWith(
   "179b542",
-  "a rolling upgrade keeps serving, reaches the newest store level, and then refuses that release",
+  "a rolling upgrade keeps serving and reaches the newest store level, after which the old release cannot start",
   async (t, programs) => {
     const { quorated: old } = programs;
     const cluster = await Daemons.start(t, { size: 3, program: old, flags: FLAGS });

@@ -89,7 +89,7 @@ const COLOURS = { n1: "blue", n2: "red" };
 const saysApart = ({ msg }: LogLine): boolean =>
   typeof msg === "string" && /have data of two clusters.*start the other with --join/u.test(msg);
 
-test("members may come and go in the middle of an upgrade", { skip }, async (t) => {
+test("members can be added and removed during a rolling upgrade", { skip }, async (t) => {
   const cluster = await Daemons.start(t, { size: 3, program: FIRST });
   const client = new QuorateClient({
     endpoints: cluster.endpoints,
@@ -126,7 +126,7 @@ test("members may come and go in the middle of an upgrade", { skip }, async (t) 
 
 // Rules: 38
 test(
-  "a leader of the first release cannot take in a server of today's that has data of its own",
+  "a leader of the first release cannot add a current server that has another cluster's data",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);
@@ -146,7 +146,7 @@ test(
 );
 
 test(
-  "a leader of today's takes in no server of the first release that has data, or cannot follow",
+  "a current leader refuses to add a first-release server that has another cluster's data",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);

@@ -22,7 +22,7 @@ function isInstalled(command: string, flag: string): boolean {
   return process.platform === "linux" && spawnSync(command, [flag]).error === undefined;
 }
 
-test("quorated: without a free file descriptor it goes on, says so, and takes its snapshot later", async (t) => {
+test("quorated: when out of file descriptors, the node keeps serving, warns, and postpones its snapshot", async (t) => {
   if (!isInstalled("prlimit", "--version")) {
     t.skip("prlimit, which limits open files, is not installed");
     return;
@@ -57,7 +57,7 @@ test("quorated: without a free file descriptor it goes on, says so, and takes it
   client.close();
 });
 
-test("quorated: a used-up disk quota is waited out like a full disk, and named", async (t) => {
+test("quorated: an exhausted disk quota is reported, and writes wait as on a full disk", async (t) => {
   if (!isInstalled("strace", "-V")) {
     t.skip("strace, which makes writes fail with EDQUOT, is not installed");
     return;

@@ -6,7 +6,7 @@ import { Daemons } from "@quorate/testkit/daemons";
 import { eventually } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
-test("signals: SIGHUP and SIGUSR1 of a log rotation open the log anew, and no debugger", async (t) => {
+test("signals: SIGHUP, SIGUSR1 and SIGUSR2 reopen the log file and do not start the debugger", async (t) => {
   const logFile = join(temporaryFolder(t), "n1.log");
   const cluster = await Daemons.start(t, { flags: ["--log-file", logFile] });
   const daemon = await cluster.leader();
@@ -22,7 +22,7 @@ test("signals: SIGHUP and SIGUSR1 of a log rotation open the log anew, and no de
   assert.doesNotMatch(daemon.printed, /debugger/iu);
 });
 
-test("signals: whatever ends it is named in its log", async (t) => {
+test("signals: the daemon logs which signal stopped it", async (t) => {
   const cluster = await Daemons.start(t);
   const daemon = await cluster.leader();
   for (const signal of ["SIGQUIT", "SIGPWR", "SIGINT", "SIGTERM"] as const) {
@@ -37,7 +37,7 @@ test("signals: whatever ends it is named in its log", async (t) => {
   }
 });
 
-test("signals: one that comes while the node starts ends it as it would any program", async (t) => {
+test("signals: SIGTERM during startup terminates the daemon", async (t) => {
   const cluster = await Daemons.start(t);
   const daemon = await cluster.leader();
   await daemon.end();

@@ -17,7 +17,7 @@ for (const [how, flags] of [
   ["by lease (Diss. §6.4.1)", ["--lease-reads"]],
 ] as const) {
   // Rules: S28
-  test(`stale reads: a leader that wakes from SIGSTOP answers no linearizable read from the past (etcd #20418), ${TRIES} tries, ${how}`, async (t) => {
+  test(`a leader resumed from SIGSTOP serves no stale read ${how}, in ${TRIES} tries (etcd #20418)`, async (t) => {
     const cluster = await Daemons.start(t, { size: 3, flags });
     const client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 20_000 });
     t.after(() => client.close());

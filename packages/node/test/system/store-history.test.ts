@@ -110,7 +110,7 @@ function problemWith(
   return verdict.kind === "violation" ? verdict.problem : verdict.kind;
 }
 
-test("history: transactions, ranges and a watch of real nodes are accepted through a leader's death, and not once tampered with", async (t) => {
+test("history: a real cluster's history across a leader kill is linearizable, and tampered copies are rejected", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const leader = await cluster.leader();
   // It knows only the leader when it opens its watch, which therefore has to move.

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cutOffCalls } from "./strace-log.ts";
 
-test("strace log: names the calls that a kill cut off, and no others", () => {
+test("strace log: cutOffCalls lists exactly the system calls that a kill interrupted", () => {
   const log = [
     '11 pwrite64(7, "\\x00", 1, 0) = 1',
     '12 rename("\\x61", "\\x62" <unfinished ...>',

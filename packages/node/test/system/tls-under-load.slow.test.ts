@@ -25,7 +25,7 @@ async function startCluster(t: TestContext, ...flags: string[]): Promise<Daemons
 }
 
 test(
-  "TLS: 1,000 silent sockets and bursts of 3,000 handshakes cost no election",
+  "TLS: 1,000 silent sockets and 3,000 handshakes in bursts cause no election",
   LONG,
   async (t) => {
     const cluster = await startCluster(t);

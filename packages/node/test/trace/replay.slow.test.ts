@@ -77,7 +77,7 @@ test("a trace replays to the same outputs from any checkpoint, under the simulat
   }
 });
 
-test("a trace is bounded, tells a reader what it has lost, and a changed output is noticed", async () => {
+test("a trace is bounded in size, restarts a reader that fell behind, and fails replay if an output is altered", async () => {
   const trace = (await tracesOf(1))
     .toSorted((a, b) => b.saved.length - a.saved.length)
     .find((one) => linesOf(one.whole()).some(({ rows }) => rows.some(([kind]) => kind === "send")));
@@ -98,7 +98,7 @@ test("a trace is bounded, tells a reader what it has lost, and a changed output 
   assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
 });
 
-test("a trace that begins with too long a log is not sent, but one that is being read goes on", () => {
+test("a trace that starts with too long a log is refused to new readers, but existing readers continue", () => {
   const options = { nodeId: "n1", bootId: "b", wallMs: () => 0, sentEntriesMax: 2 };
   const traceOf = (entries: number): NodeTrace => {
     const trace = new NodeTrace(options);
@@ -115,7 +115,7 @@ test("a trace that begins with too long a log is not sent, but one that is being
   assert.equal(long.whyNotSent("b", long.page(null, 0).position), null);
 });
 
-test("the damage in the lab's simulated stories comes from the missing rule alone", () => {
+test("the lab's simulated failures occur only when the relevant Raft rule is disabled", () => {
   const both = (name: string, scene: number) =>
     [true, false].map((hasRule) => simulateStory(name, hasRule)[scene] ?? []);
   const leaders = (name: string) =>

@@ -12,7 +12,7 @@ function roundOf(candidates: AddressCandidates): (string | null)[] {
   }
 }
 
-test("AddressCandidates: tries what was heard or proven last, then all else that anybody named", () => {
+test("AddressCandidates: tries the most recently learned or reached address first, then all other known addresses", () => {
   const candidates = new AddressCandidates({ configured: "a:1", startup: "t:1" });
   assert.deepEqual(roundOf(candidates), ["a:1", "t:1"]);
   assert.equal(candidates.markAdvertised("s:1"), true);
@@ -25,7 +25,7 @@ test("AddressCandidates: tries what was heard or proven last, then all else that
   assert.equal(candidates.markAdvertised("t:1"), false, "it was known already");
 });
 
-test("AddressCandidates: the place that the members agree on is wanted, wherever the peer was met", () => {
+test("AddressCandidates: the configured address stays preferred, even if the peer was reached elsewhere", () => {
   const candidates = new AddressCandidates({ configured: null, startup: null });
   assert.deepEqual([candidates.wanted, candidates.next], [null, null]);
   candidates.markAdvertised("s:1");

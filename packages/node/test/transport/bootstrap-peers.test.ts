@@ -14,7 +14,7 @@ function strangers(from: number, count: number): Founder[] {
   });
 }
 
-test("BootstrapPeers: however many there are, a hello has room for those that a node names", () => {
+test("BootstrapPeers: the peer list fits in a hello, however many peers are known", () => {
   const self = { id: `self${LONGEST}`.slice(0, 64), incarnation: "i".repeat(64) };
   const acquaintances = new BootstrapPeers(self, () => undefined);
   for (let from = 100; from < 400; from += 10) {
@@ -44,7 +44,7 @@ test("BootstrapPeers: however many there are, a hello has room for those that a 
   assert.ok(acquaintances.all.some(({ id }) => id === self.id));
 });
 
-test("BootstrapPeers: a member that was wiped while its cluster begins is told both possible causes", () => {
+test("BootstrapPeers: the refusal of a member wiped during bootstrap suggests wrong addresses or lost data", () => {
   const acquaintances = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const called = (from: string, ...known: Founder[]): string | undefined =>
     acquaintances.refuse(clientHello({ from, acquaintances: known }))?.remedy;

@@ -75,7 +75,7 @@ class Scene extends SimulatedNetwork {
   }
 }
 
-test("names: a lookup may take longer than the connect timeout, and dials share it", async () => {
+test("DNS: concurrent dials share one lookup, which may outlast the connect timeout", async () => {
   const scene = new Scene();
   await scene.serve(A, "n1");
   scene.lookupMs = 5000;
@@ -85,7 +85,7 @@ test("names: a lookup may take longer than the connect timeout, and dials share 
   assert.equal(scene.lookupCount, 1);
 });
 
-test("names: a lookup that never ends fails the dial, and is not started again", async () => {
+test("DNS: a hung lookup fails the dial, and is not started again", async () => {
   const scene = new Scene();
   scene.lookupMs = 1e9;
   assert.match(await scene.dial(16_000), /^unresolved: .*no reply from a name server/u);
@@ -93,7 +93,7 @@ test("names: a lookup that never ends fails the dial, and is not started again",
   assert.equal(scene.lookupCount, 1);
 });
 
-test("names: a change is followed, and the last addresses serve while the name server is slow or down", async () => {
+test("DNS: dials follow a changed record, and use cached addresses while the name server is slow or down", async () => {
   const scene = new Scene();
   await scene.serve(A, "n1");
   await scene.serve(B, "n1");
@@ -112,7 +112,7 @@ test("names: a change is followed, and the last addresses serve while the name s
   assert.match(await scene.dial(1000), /^unresolved: db.test:1: .*ENOTFOUND/u);
 });
 
-test("names: addresses that are dead or lead to another node are skipped, and not tried first again", async () => {
+test("DNS: addresses that are dead or lead to another node are skipped, and not tried first again", async () => {
   const scene = new Scene();
   scene.record = [A, B, C];
   scene.streams.down(A, false);
@@ -123,7 +123,7 @@ test("names: addresses that are dead or lead to another node are skipped, and no
   assert.deepEqual(scene.hellos, [B, C, C]);
 });
 
-test("names: a distant node with two addresses is sent one hello", async () => {
+test("DNS: a high-latency node with two addresses receives only one hello", async () => {
   const scene = new Scene();
   scene.record = [A, B];
   scene.streams.faults = { ...scene.streams.faults, latencyMinUs: 150_000 };
@@ -133,7 +133,7 @@ test("names: a distant node with two addresses is sent one hello", async () => {
   assert.deepEqual(scene.hellos, [A]);
 });
 
-test("names: a failure lists every address that was tried", async () => {
+test("DNS: a failed dial lists every address that was tried", async () => {
   const scene = new Scene();
   scene.record = [A, B];
   scene.streams.down(B, false);
@@ -143,7 +143,7 @@ test("names: a failure lists every address that was tried", async () => {
   );
 });
 
-test("names: a request that times out during the lookup says so", async () => {
+test("DNS: a request that times out during the lookup reports that the name is still being resolved", async () => {
   const scene = new Scene();
   scene.lookupMs = 10_000;
   const platform = { stack: scene.stack, random: () => 0, newBootId: () => "boot" };
@@ -153,7 +153,7 @@ test("names: a request that times out during the lookup says so", async () => {
   await failed;
 });
 
-test("names: a peer whose name appears late is connected, and each reason is reported once", async () => {
+test("DNS: a peer is connected once its name resolves, and each earlier failure reason is reported once", async () => {
   const scene = new Scene();
   scene.record = "ENOTFOUND";
   const reasons: string[] = [];

@@ -26,7 +26,7 @@ function rig() {
   return { clock, faults, passed, send, change };
 }
 
-test("LinkFaultInjector: a slow line keeps each message for its delay, and the order", () => {
+test("LinkFaultInjector: a slow link delays each message and preserves their order", () => {
   const { clock, passed, send, change } = rig();
   change(slow(50));
   send("a");
@@ -41,7 +41,7 @@ test("LinkFaultInjector: a slow line keeps each message for its delay, and the o
   assert.deepEqual(passed, ["other", "a", "b"]);
 });
 
-test("LinkFaultInjector: what waits passes in order when the rules change, before what is sent then", () => {
+test("LinkFaultInjector: when the rules change, delayed messages are delivered before newer messages", () => {
   const { clock, faults, passed, send, change } = rig();
   change(slow(50));
   send("a");
@@ -57,7 +57,7 @@ test("LinkFaultInjector: what waits passes in order when the rules change, befor
   assert.deepEqual(passed, ["a", "b", "c"]);
 });
 
-test("LinkFaultInjector: what waits on a line that is cut then never passes", () => {
+test("LinkFaultInjector: delayed messages are dropped when their link is cut", () => {
   const { clock, passed, send, change } = rig();
   change(slow(50), slow(50, "n3"));
   send("lost");
@@ -68,7 +68,7 @@ test("LinkFaultInjector: what waits on a line that is cut then never passes", ()
   assert.deepEqual(passed, ["kept"]);
 });
 
-test("LinkFaultInjector: what is sent by what passes queues behind it", () => {
+test("LinkFaultInjector: a message sent from a delivery callback queues behind the delayed messages", () => {
   const { clock, faults, passed, send, change } = rig();
   change(slow(50));
   faults.apply("n2", "to", () => {
@@ -82,7 +82,7 @@ test("LinkFaultInjector: what is sent by what passes queues behind it", () => {
   assert.deepEqual(passed, ["a", "b", "c"]);
 });
 
-test("LinkFaultInjector: forgets what waits when it is stopped", () => {
+test("LinkFaultInjector: stop discards delayed messages", () => {
   const { clock, faults, passed, send, change } = rig();
   change(slow(50));
   send("a");

@@ -71,7 +71,7 @@ async function thinPair(capabilities?: string[]): Promise<[Pair, Connection]> {
   return [pair, await pair.connect(capabilities)];
 }
 
-test("pacing: a thin link stays busy, and urgent messages wait for a short queue only", async () => {
+test("pacing: a low-bandwidth link stays saturated, and urgent messages wait only briefly", async () => {
   const [pair, sender] = await thinPair();
   const startMs = pair.nowMs;
   sender.send(put(1, 7 * MB));
@@ -85,7 +85,7 @@ test("pacing: a thin link stays busy, and urgent messages wait for a short queue
   assert.ok(pair.arrivalMs(1) - startMs < (1.1 * 7 * MB) / THIN.bytesPerMs);
 });
 
-test("pacing: frames of all sizes arrive whole and in order, also when the sender stops reading or closes", async () => {
+test("pacing: frames of all sizes arrive intact and in order, even if the sender pauses reading or closes", async () => {
   const [pair, sender] = await thinPair();
   const random = new SeededRandom("sizes");
   const ids = Array.from({ length: 200 }, (_, at) => at + 1);
@@ -107,7 +107,7 @@ test("pacing: frames of all sizes arrive whole and in order, also when the sende
   );
 });
 
-test("pacing: a frame that is discarded between its fragments does not damage the next", async () => {
+test("pacing: discarding a partly sent frame does not corrupt the next frame", async () => {
   const [pair, sender] = await thinPair();
   sender.send(put(1, MB));
   await pair.run(500);
@@ -120,7 +120,7 @@ test("pacing: a frame that is discarded between its fragments does not damage th
   );
 });
 
-test("pacing: a side without the capability is sent whole frames, in order", async () => {
+test("pacing: a peer without fragment support receives whole frames, in order", async () => {
   const [pair, sender] = await thinPair([]);
   sender.send(put(1, MB));
   sender.sendUrgent(put(2, 10));
@@ -129,7 +129,7 @@ test("pacing: a side without the capability is sent whole frames, in order", asy
   assert.ok(pair.arrivalMs(1) <= pair.arrivalMs(2));
 });
 
-test("pacing: a receiver that blocks its event loop is not taken for a slow link", async () => {
+test("pacing: a receiver with a blocked event loop is not mistaken for a slow link", async () => {
   const pair = new Pair();
   const sender = await pair.connect();
   sender.send(put(1, MB));
@@ -143,7 +143,7 @@ test("pacing: a receiver that blocks its event loop is not taken for a slow link
   assert.equal(pair.received.length, 1);
 });
 
-test("pacing: the backlog for a side that reads nothing is bounded", async () => {
+test("pacing: the send backlog for a peer that never reads is bounded", async () => {
   const pair = new Pair();
   const sender = await pair.connect();
   pair.receiverProcess.pause();

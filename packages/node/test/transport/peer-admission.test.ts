@@ -63,7 +63,7 @@ function helloOf(changes: Partial<Hello>): Hello {
   });
 }
 
-test("admission: each start of a directory is let in, and the first is remembered (Diss. §3.8)", async () => {
+test("admission: a peer is admitted across restarts, and its first identity is recorded (Diss. §3.8)", async () => {
   const memory = new Memory();
   assert.equal(await memory.codeOf({}), null);
   assert.equal(await memory.codeOf({}), null, "a second connection of the same start");
@@ -72,7 +72,7 @@ test("admission: each start of a directory is let in, and the first is remembere
 });
 
 // Rules: 36
-test("admission: another directory under an old name is refused, with what repairs it", async () => {
+test("admission: a known node name with a different data directory is refused, with a remedy", async () => {
   const memory = new Memory();
   await memory.codeOf({});
   const hello = helloOf({ incarnation: "i7", bootNumber: 9 });
@@ -85,7 +85,7 @@ test("admission: another directory under an old name is refused, with what repai
   );
 });
 
-test("admission: a wiped founder is refused even by a node that never met it", async () => {
+test("admission: a wiped initial member is refused even by a node that never connected to it", async () => {
   const memory = new Memory();
   const founders = [{ id: "n2", incarnation: "i2" }];
   memory.members = { ...MEMBERS, origin: { id: "ours", founders } };
@@ -96,7 +96,7 @@ test("admission: a wiped founder is refused even by a node that never met it", a
 });
 
 // Rules: 36, 60
-test("admission: an older copy of a directory is refused, and so is a copy that runs beside it", async () => {
+test("admission: a peer running from an older copy or a concurrent clone of its data directory is refused", async () => {
   const memory = new Memory();
   await memory.codeOf({});
   assert.equal(await memory.codeOf({ bootNumber: 3, bootId: "b9" }), "wrongIncarnation");
@@ -104,7 +104,7 @@ test("admission: an older copy of a directory is refused, and so is a copy that 
   assert.equal(memory.starts.get("n2")?.bootId, "b4");
 });
 
-test("admission: nobody is answered before what is known of it is durable", async () => {
+test("admission: a peer is not admitted until its identity is stored durably", async () => {
   const memory = new Memory();
   memory.waiting = [];
   let answered = 0;
@@ -120,7 +120,7 @@ test("admission: nobody is answered before what is known of it is durable", asyn
   await Promise.all(answers);
 });
 
-test("admission: a peer of a release without boot numbers may come again", async () => {
+test("admission: a peer of a release without boot numbers is readmitted after a restart", async () => {
   const memory = new Memory();
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "a" }), null);
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "b" }), null);
@@ -129,7 +129,7 @@ test("admission: a peer of a release without boot numbers may come again", async
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "d" }), "wrongIncarnation");
 });
 
-test("admission: an unknown node is refused, unless it knows newer members than this one", async () => {
+test("admission: an unknown node is refused unless it has a newer configuration", async () => {
   const memory = new Memory();
   assert.equal(await memory.codeOf({ from: "n4" }), "notMember");
   assert.equal(await memory.codeOf({ from: "n4", configurationIndex: null }), "notMember");
@@ -147,7 +147,7 @@ test("admission: a removed node is refused for ever, once its removal is committ
 });
 
 // Rules: 38
-test("admission: a node that waits to be added lets its cluster in, and no other", async () => {
+test("admission: a node waiting to be added admits peers of its own cluster only", async () => {
   const memory = new Memory();
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }) };
   assert.equal(await memory.codeOf({ from: "n4" }), null);
@@ -156,7 +156,7 @@ test("admission: a node that waits to be added lets its cluster in, and no other
 });
 
 // Rules: 38
-test("admission: an empty node that joined a lineage refuses others across restarts", async () => {
+test("admission: an empty node that has joined a cluster refuses other cluster origins, even after a restart", async () => {
   const memory = new Memory();
   const shows = (origin: string): Partial<Hello> => ({ origin, capabilities: [ORIGIN_CAPABILITY] });
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }), isEmpty: true };
@@ -175,7 +175,7 @@ test("admission: an empty node that joined a lineage refuses others across resta
   assert.equal(await again.codeOf(shows("ours")), null);
 });
 
-test("admission: a new cluster refuses a peer that disagrees on who has a name", async () => {
+test("admission: during bootstrap, a peer that knows a different node under a member's name is refused", async () => {
   const memory = new Memory();
   let news = 0;
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => {
@@ -198,7 +198,7 @@ test("admission: a new cluster refuses a peer that disagrees on who has a name",
   assert.equal(news, 1, "nothing new");
 });
 
-test("admission: a namesake at another address is no reason to replace the member", async () => {
+test("admission: refusing a same-named node at another address does not suggest replacing the member", async () => {
   const { admission } = new Memory();
   await admission.check(helloOf({}));
   const remedyAt = async (advertiseAddress: string) =>
@@ -207,7 +207,7 @@ test("admission: a namesake at another address is no reason to replace the membe
   assert.match(await remedyAt("staging:7001"), /^check whether .* another cluster/u);
 });
 
-test("admission: while a cluster begins, only a wiped node at its member's address is to be replaced", async () => {
+test("admission: during bootstrap, `member replace` is suggested only for a wiped node at the member's address", async () => {
   const memory = new Memory();
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const remedyOf = async (incarnation: string, advertiseAddress: string) => {

@@ -50,18 +50,18 @@ function codeOf(own: OwnLog, hello: Hello, wasLetIn = false): string | null {
 }
 
 // Rules: 38
-test("lineage: a peer that shows the origin belongs to it, one that shows another does not", () => {
+test("lineage: a peer with the same cluster origin is admitted, and a peer with another origin is refused", () => {
   assert.equal(codeOf(NAMED, peer("n7", { origin: "ours" })), null);
   assert.equal(codeOf(NAMED, peer("n2", { origin: "theirs" })), "otherHistory");
   assert.equal(codeOf(NAMED, peer("n2", { origin: "theirs", isEmpty: true })), "otherHistory");
 });
 
-test("lineage: a log without an entry is of none, and may become part of any", () => {
+test("lineage: a node with an empty log may join a cluster of any origin", () => {
   assert.equal(codeOf(NAMED, peer("n4", { isEmpty: true })), null);
   assert.equal(codeOf({ ...ALONE, isEmpty: true }, peer("n7", { origin: "theirs" })), null);
 });
 
-test("lineage: a node that joined one while empty refuses others, whatever its log shows", () => {
+test("lineage: a node that joined a cluster while empty refuses other origins, whatever its log holds", () => {
   const joined = { ...NAMELESS, joined: "ours" };
   for (const own of [joined, { ...joined, isEmpty: true }]) {
     assert.equal(codeOf(own, peer("n7", { origin: "ours" })), null);
@@ -71,7 +71,7 @@ test("lineage: a node that joined one while empty refuses others, whatever its l
 });
 
 // Rules: 38
-test("lineage: a lagging founder is known by its data, a later member by past admission", () => {
+test("lineage: a peer without an origin id must be an initial member with its own data, or previously admitted", () => {
   assert.equal(codeOf(NAMED, peer("n2")), null);
   assert.equal(codeOf(NAMED, peer("n2", { incarnation: "apart" }), true), "otherHistory");
   assert.equal(codeOf(NAMED, peer("n4"), true), null);
@@ -79,7 +79,7 @@ test("lineage: a lagging founder is known by its data, a later member by past ad
   assert.equal(codeOf(NAMED, peer("n7"), true), "otherHistory", "it is no member");
 });
 
-test("lineage: a release that cannot show its own is told so in words that it knows", () => {
+test("lineage: a release without origin support is refused with an error code that it understands", () => {
   const old = { capabilities: [] };
   const refusal = refuseLineage(NAMED, peer("n2", old), true);
   assert.equal(refusal?.code, "protocolVersion");
@@ -87,7 +87,7 @@ test("lineage: a release that cannot show its own is told so in words that it kn
   assert.equal(codeOf(NAMED, peer("n7", old)), "wrongCluster");
 });
 
-test("lineage: without an origin members are trusted, and the only voter knows all that ever were", () => {
+test("lineage: a node without an origin id admits peers, but a sole voter refuses unknown peers with data", () => {
   assert.equal(codeOf(NAMELESS, peer("n2", { capabilities: [] })), null);
   assert.equal(codeOf(NAMELESS, peer("n7")), null, "a member that this node has not heard of");
   assert.equal(codeOf(ALONE, peer("n7")), "otherHistory");
@@ -95,14 +95,14 @@ test("lineage: without an origin members are trusted, and the only voter knows a
   assert.equal(codeOf(ALONE, peer("n7", { isEmpty: true })), null);
 });
 
-test("lineage: a node that may not know all members lets in those that it has not heard of", () => {
+test("lineage: a node whose member list may be outdated admits unknown peers", () => {
   // It has the log up to where n9 was alone, and is called by whoever leads today.
   const isCatchingUp = { ...ALONE, configuration: configurationOf({ voters: ["n9"] }) };
   assert.equal(codeOf(isCatchingUp, peer("n7")), null);
   assert.equal(codeOf({ ...ALONE, isWhole: false }, peer("n7")), null, "damage cut its log");
 });
 
-test("lineage: a newcomer has no data, or those of this lineage", () => {
+test("lineage: a new member must be empty or have data from this cluster", () => {
   assert.equal(refuseNewcomer(NAMED, peer("n7", { isEmpty: true })), null);
   assert.equal(refuseNewcomer(NAMED, peer("n7", { origin: "ours" })), null);
   assert.equal(refuseNewcomer(NAMELESS, peer("n7", { isEmpty: true, capabilities: [] })), null);
@@ -120,7 +120,7 @@ test("lineage: a newcomer has no data, or those of this lineage", () => {
   );
 });
 
-test("lineage: a member that lacks the store's level is refused", () => {
+test("lineage: a member that does not support the store's level is refused", () => {
   const codesAt = (level: number): (string | null)[] =>
     [[], [HISTORY_CAPABILITY], [HISTORY_CAPABILITY, BATCHES_CAPABILITY]].map((more) => {
       const hello = peer("n2", { origin: "ours", capabilities: [ORIGIN_CAPABILITY, ...more] });

@@ -155,7 +155,7 @@ async function connectedPair(t: TestContext): Promise<{ n1: End; n2: End; port: 
   return { n1, n2, port: port2 };
 }
 
-test("TcpTransport: what is sent in a turn arrives as one batch", async (t) => {
+test("TcpTransport: messages sent in one event loop iteration arrive as one batch", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   n2.told.length = 0;
   for (const term of [1, 2, 3]) n1.transport.send("n2", preVote(term));
@@ -168,7 +168,7 @@ test("TcpTransport: what is sent in a turn arrives as one batch", async (t) => {
   assert.ok(lastContactMs !== null && lastContactMs < 5000);
 });
 
-test("TcpTransport: a peer whose process is gone is down, then refused, at once", async (t) => {
+test("TcpTransport: an exited peer is promptly reported as down, then as refusing connections", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const beganMs = stack.nowMs();
   await n2.close();
@@ -182,7 +182,7 @@ test("TcpTransport: a peer whose process is gone is down, then refused, at once"
   assert.equal(n1.transport.contact("n2").connected, false);
 });
 
-test("TcpTransport: a peer that comes back is found again, at once when it calls", async (t) => {
+test("TcpTransport: a restarted peer is redialed as soon as it connects", async (t) => {
   const { n1, n2, port } = await connectedPair(t);
   await n2.close();
   await n1.until("n2 gone");
@@ -245,7 +245,7 @@ test("TcpTransport: messages for a peer that does not read are dropped, not kept
   assert.equal(n2.received.length, 2);
 });
 
-test("TcpTransport: a client's message from a peer ends that connection", async (t) => {
+test("TcpTransport: a client request on a peer connection closes that connection", async (t) => {
   const { n2 } = await connectedPair(t);
   const peer = await RawClient.connect(`127.0.0.1:${n2.listener?.port ?? 0}`, helloOf("n1", "n2"));
   peer.send({ type: "Status" });
@@ -253,7 +253,7 @@ test("TcpTransport: a client's message from a peer ends that connection", async 
   assert.equal(n2.received.length, 0);
 });
 
-test("TcpTransport: a refused hello is told once, with its code", async (t) => {
+test("TcpTransport: a refused hello is reported once, with its code", async (t) => {
   const [port2] = await freePorts(1);
   const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
   const n2 = new End("n2", []);
@@ -265,7 +265,7 @@ test("TcpTransport: a refused hello is told once, with its code", async (t) => {
   assert.deepEqual(n1.told, ["n2 refuses: notMember"]);
 });
 
-test("TcpTransport: a peer that moves is met where the members say, or where it says itself", async (t) => {
+test("TcpTransport: a moved peer is reached at its configured address or its advertised address", async (t) => {
   const { n1, n2, port: oldPort } = await connectedPair(t);
   const [port] = await freePorts(1);
   const moved = new End("n2", []);
@@ -286,7 +286,7 @@ test("TcpTransport: a peer that moves is met where the members say, or where it 
   caller.close();
 });
 
-test("TcpTransport: a peer that calls from a new place is not looked for in an earlier process", async (t) => {
+test("TcpTransport: after a peer restarts at a new address, its older process is not connected to", async (t) => {
   const [port1, port2, nobody] = await freePorts(3);
   const expected = `127.0.0.1:${port2}`;
   const [n1, earlier] = [new End("n1", [{ id: "n2", address: expected }]), new End("n2", [])];
@@ -300,7 +300,7 @@ test("TcpTransport: a peer that calls from a new place is not looked for in an e
 });
 
 // Rules: 64
-test("TcpTransport: a wrong address that the members agree on costs no connection that works", async (t) => {
+test("TcpTransport: a wrong configured address does not break a working connection", async (t) => {
   const { n1, n2, port } = await connectedPair(t);
   const [nobody] = await freePorts(1);
   n1.told.length = 0;
@@ -316,7 +316,7 @@ test("TcpTransport: a wrong address that the members agree on costs no connectio
   await n1.untilAt("n2", port);
 });
 
-test("TcpTransport: a peer whose address is that of another is met where it says itself", async (t) => {
+test("TcpTransport: peers whose configured addresses are swapped are reached at their advertised addresses", async (t) => {
   const [port1, port2, port3] = await freePorts(3);
   const wrong = [
     { id: "n2", address: `127.0.0.1:${port3}` },
@@ -331,7 +331,7 @@ test("TcpTransport: a peer whose address is that of another is met where it says
   await Promise.all([n1.untilAt("n2", port2), n1.untilAt("n3", port3)]);
 });
 
-test("TcpTransport: a peer that names an address where it cannot be reached stays where it is", async (t) => {
+test("TcpTransport: a peer that advertises an unreachable address is still reached at its working address", async (t) => {
   const { n1, n2, port } = await connectedPair(t);
   const [inner] = await freePorts(1);
   n1.told.length = 0;
@@ -345,7 +345,7 @@ test("TcpTransport: a peer that names an address where it cannot be reached stay
   await n1.untilAt("n2", port);
 });
 
-test("TcpTransport: a peer that calls and answers nowhere is told once for each call", async (t) => {
+test("TcpTransport: a peer that connects but cannot be dialed is reported once per inbound connection", async (t) => {
   const [port1, nobody] = await freePorts(2);
   const address = `127.0.0.1:${nobody}`;
   const n1 = new End("n1", [{ id: "n2", address }], { backoffMaxMs: 20 });
@@ -361,7 +361,7 @@ test("TcpTransport: a peer that calls and answers nowhere is told once for each 
   caller.close();
 });
 
-test("TcpTransport: a connection moves once the peer answers where the members expect it", async (t) => {
+test("TcpTransport: a connection moves to a new configured address once the peer listens there", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const [port] = await freePorts(1);
   n1.transport.setPeers([{ id: "n2", address: `127.0.0.1:${port}` }], []);
@@ -375,7 +375,7 @@ test("TcpTransport: a connection moves once the peer answers where the members e
   assert.deepEqual(n2.received, []);
 });
 
-test("TcpTransport: a removed peer can still be told, then it is dropped", async (t) => {
+test("TcpTransport: a removed peer still gets messages for a grace period, and is then disconnected", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   n1.transport.setPeers([], ["n2"]);
   n1.transport.send("n2", preVote(3));
@@ -391,7 +391,7 @@ test("TcpTransport: a removed peer can still be told, then it is dropped", async
   );
 });
 
-test("TcpTransport: snapshots travel on a connection of their own, messages go past them", async (t) => {
+test("TcpTransport: snapshots use a separate connection, so other messages overtake them", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const piece: RaftMessage = {
     type: "InstallSnapshot",
@@ -420,7 +420,7 @@ test("TcpTransport: snapshots travel on a connection of their own, messages go p
   assert.equal(n2.listener?.connections.size, 2);
 });
 
-test("TcpTransport: a line that is cut one way loses what is sent that way, and nothing else", async (t) => {
+test("TcpTransport: a one-way partition drops only the messages in that direction", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   n1.transport.setFaults([fault("n2", "to")]);
   n1.transport.send("n2", preVote(1));
@@ -438,7 +438,7 @@ test("TcpTransport: a line that is cut one way loses what is sent that way, and 
   assert.deepEqual(terms(n2), [4]);
 });
 
-test("TcpTransport: a cut line falls silent, is given up by both ends, and carries no new connection", async (t) => {
+test("TcpTransport: a partitioned link times out at both ends, and reconnects only after it heals", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   n1.told.length = 0;
   n2.told.length = 0;
@@ -453,7 +453,7 @@ test("TcpTransport: a cut line falls silent, is given up by both ends, and carri
   assert.deepEqual([...n1.received, ...n2.received], []);
 });
 
-test("TcpTransport: a line that is cut no more is dialed at once, not when its turn comes", async (t) => {
+test("TcpTransport: a healed link is redialed at once, without waiting for the backoff", async (t) => {
   const [port] = await freePorts(1);
   const peers = [{ id: "n2", address: `127.0.0.1:${port}` }];
   const n1 = new End("n1", peers, { connectTimeoutMs: 60_000 });
@@ -475,7 +475,7 @@ test("TcpTransport: a line that is cut no more is dialed at once, not when its t
   await n2.until("n1 PreVote 3");
 });
 
-test("TcpTransport: a slow line delivers later and in order, a lossy one a part", async (t) => {
+test("TcpTransport: a slow link delivers messages late but in order, and a lossy link drops some", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   n1.transport.setFaults([fault("n2", "to", { dropRate: 0, delayMs: 60 })]);
   const beganMs = stack.nowMs();
@@ -495,7 +495,7 @@ test("TcpTransport: a slow line delivers later and in order, a lossy one a part"
   assert.ok(passed > 120 && passed < 280, `${passed} of 400`);
 });
 
-test("TcpTransport: a dial from before a partition healed does not blame the peer's address", async (t) => {
+test("TcpTransport: a dial that began during a partition does not report the peer's address as wrong", async (t) => {
   const [port1, port2] = await freePorts(2);
   const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
   const n2 = new End("n2", []);
@@ -512,7 +512,7 @@ test("TcpTransport: a dial from before a partition healed does not blame the pee
   caller.close();
 });
 
-test("TcpTransport: an address that has worked is not blamed when the peer stops listening", async (t) => {
+test("TcpTransport: an address that has worked is not reported as wrong when the peer stops listening", async (t) => {
   const { n1, n2, port } = await connectedPair(t);
   const caller = await n1.calledBy("n2", { bootId: "boot-1", port });
   await n2.close();

@@ -18,7 +18,7 @@ function coreWith(parts: Partial<RaftView>, ...kinds: readonly EntryKind[]) {
   };
 }
 
-test("Full disk: a leader that takes a command on a full disk is caught (rule 54)", () => {
+test("full disk checker: catches a leader that accepts a command on a full disk (rule 54)", () => {
   const disk = new FullDisk("n1");
   disk.turned(true, coreWith({}, "noop"));
   disk.turned(true, coreWith({}, "noop", "configuration"));
@@ -27,7 +27,7 @@ test("Full disk: a leader that takes a command on a full disk is caught (rule 54
   });
 });
 
-test("Full disk: with room, in another term, or from a leader, commands are taken (rule 54)", () => {
+test("full disk checker: allows commands appended with free space, as a follower or in an earlier term (rule 54)", () => {
   const disk = new FullDisk("n1");
   disk.turned(false, coreWith({}, "noop"));
   disk.turned(true, coreWith({}, "noop", "command"));

@@ -9,7 +9,7 @@ import {
   startOne,
 } from "../../../node/test/server/local-servers.ts";
 
-test("addKeys: a cluster that has elected leaders before starts with them, and all are alike", async (t) => {
+test("addKeys: keys added to a stopped cluster's directories are identical on all nodes after the restart", async (t) => {
   const configs = await localConfigs(t, 3);
   const first = await Promise.all(configs.map((config) => startOne(t, config)));
   await leaderOf(first);

@@ -11,7 +11,7 @@ import {
 
 const SOURCE = pathToFileURL(join(import.meta.dirname, "../../src/disk/simulation-folder.ts")).href;
 
-test("simulation folders: what a killed process left goes when another one is made", () => {
+test("simulation folders: creating a folder removes the folders left by killed processes", () => {
   const script = `
     import { makeSimulationFolder } from ${JSON.stringify(SOURCE)};
     process.stdout.write(makeSimulationFolder(), () => process.kill(process.pid, "SIGKILL"));`;

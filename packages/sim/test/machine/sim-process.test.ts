@@ -6,7 +6,7 @@ function drain(scheduler: SimScheduler): void {
   while (scheduler.runNext());
 }
 
-test("SimScheduler: runs by time, and by order of scheduling within one", () => {
+test("SimScheduler: runs events in time order, and simultaneous events in scheduling order", () => {
   const scheduler = new SimScheduler();
   const ran: string[] = [];
   for (const [delayUs, name] of [
@@ -22,7 +22,7 @@ test("SimScheduler: runs by time, and by order of scheduling within one", () => 
   assert.deepEqual(ran, ["a@10", "b@20", "c@30", "d@30", "e@30"]);
 });
 
-test("SimScheduler: a heap of many events comes out sorted, cancelled ones not at all", () => {
+test("SimScheduler: runs hundreds of events in time order and skips cancelled events", () => {
   const scheduler = new SimScheduler();
   const ran: number[] = [];
   for (let number = 0; number < 500; number++) {
@@ -38,7 +38,7 @@ test("SimScheduler: a heap of many events comes out sorted, cancelled ones not a
   );
 });
 
-test("SimProcess: resumed, it runs late timers, then messages, then what was put off", () => {
+test("SimProcess: a resumed process runs overdue timers, then messages, then deferred callbacks", () => {
   const scheduler = new SimScheduler();
   const ran: string[] = [];
   const process = new SimProcess(scheduler, 1, () => {});
@@ -56,7 +56,7 @@ test("SimProcess: resumed, it runs late timers, then messages, then what was put
   assert.deepEqual(ran, ["timer", "message before the timer was due", "put off"]);
 });
 
-test("SimProcess: dead, it runs nothing; a cancelled timer never fires", () => {
+test("SimProcess: a killed process runs nothing, and a cancelled timer never fires", () => {
   const scheduler = new SimScheduler();
   const ran: string[] = [];
   const process = new SimProcess(scheduler, 1, () => {});
@@ -77,7 +77,7 @@ test("SimProcess: dead, it runs nothing; a cancelled timer never fires", () => {
   assert.deepEqual(ran, ["message"]);
 });
 
-test("SimProcess: a clock that runs fast shows more time and fires sooner", () => {
+test("SimProcess: a fast clock reports more elapsed time and fires timers sooner", () => {
   const scheduler = new SimScheduler();
   const process = new SimProcess(scheduler, 2, () => {});
   let firedUs = 0;
@@ -89,7 +89,7 @@ test("SimProcess: a clock that runs fast shows more time and fires sooner", () =
   assert.equal(process.nowMs(), 10);
 });
 
-test("SimProcess: what arrives while a turn reads its sockets comes before what was put off", () => {
+test("SimProcess: messages that arrive during the poll phase are handled before deferred callbacks", () => {
   const scheduler = new SimScheduler();
   const ran: string[] = [];
   const process = new SimProcess(

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ByteQueue } from "../../src/network/byte-queue.ts";
 import { SeededRandom } from "@quorate/wire/random";
 
-test("ByteQueue: gives the bytes in their order, whatever the pieces", () => {
+test("ByteQueue: returns bytes in order for any sizes of push and take", () => {
   const random = new SeededRandom("byte queue");
   const queue = new ByteQueue();
   let put = 0;

@@ -41,11 +41,11 @@ function run(faults: Partial<NetworkFaults>, prepare = (_network: SimNetwork) =>
 
 const all = Array.from({ length: MESSAGES }, (_, number) => number);
 
-test("SimNetwork: a calm link delivers everything once and in order", () => {
+test("SimNetwork: a fault-free link delivers every message once and in order", () => {
   assert.deepEqual(run({}).received, all);
 });
 
-test("SimNetwork: drops about as many as it should, and keeps the order of the rest", () => {
+test("SimNetwork: drops messages at about the configured rate, and keeps the rest in order", () => {
   const { received, coverage } = run({ dropChance: 0.25 });
   assert.equal(received.length, MESSAGES - coverage.count("drops"));
   assert.ok(coverage.count("drops") > 60 && coverage.count("drops") < 140);
@@ -55,7 +55,7 @@ test("SimNetwork: drops about as many as it should, and keeps the order of the r
   );
 });
 
-test("SimNetwork: duplicates, reorders and replays only when told to", () => {
+test("SimNetwork: duplicates, reorders and replays messages as configured", () => {
   const doubled = run({ duplicateChance: 0.5 });
   assert.equal(doubled.received.length, MESSAGES + doubled.coverage.count("duplicates"));
   assert.deepEqual([...new Set(doubled.received)], all);
@@ -73,7 +73,7 @@ test("SimNetwork: duplicates, reorders and replays only when told to", () => {
   assert.ok(replayed.coverage.count("replays") > 0);
 });
 
-test("SimNetwork: a cut is one way, and loses what is on its way", () => {
+test("SimNetwork: a blocked link drops messages in one direction until it is unblocked", () => {
   assert.deepEqual(run({}, (network) => network.block("n1", "n2")).received, []);
   assert.deepEqual(run({}, (network) => network.block("n2", "n1")).received, all);
   const healed = run({}, (network) => {
@@ -83,11 +83,11 @@ test("SimNetwork: a cut is one way, and loses what is on its way", () => {
   assert.deepEqual(healed.received, all);
 });
 
-test("SimNetwork: nobody receives for a node that is down", () => {
+test("SimNetwork: messages to a node that is down are dropped", () => {
   assert.deepEqual(run({}, (network) => network.attach("n2", null)).received, []);
 });
 
-test("Trace: equal runs hash alike, and every event counts", () => {
+test("Trace: identical runs have the same hash, and different runs do not", () => {
   assert.equal(run({ dropChance: 0.25 }).traceHash, run({ dropChance: 0.25 }).traceHash);
   assert.notEqual(run({ dropChance: 0.25 }).traceHash, run({ dropChance: 0.26 }).traceHash);
 });

@@ -84,7 +84,7 @@ class Pair {
 
 const TEXT = Buffer.from("a frame of some length, which goes as it may".repeat(20));
 
-test("SimStreams: bytes arrive once and in order, in odd pieces and single bytes", () => {
+test("SimStreams: bytes arrive once and in order, even when split into tiny reads", () => {
   const pair = new Pair({ oddReadChance: 0.9, segmentMaxBytes: 7, windowBytes: 100 });
   const stream = pair.dial();
   stream.write(TEXT.subarray(0, 100));
@@ -95,7 +95,7 @@ test("SimStreams: bytes arrive once and in order, in odd pieces and single bytes
   assert.ok(pair.coverage.count("oneByteReads") > 0);
 });
 
-test("SimStreams: a reader that pauses backs the writer up, which drains when it goes on", () => {
+test("SimStreams: a paused reader causes backpressure, and the writer drains when the reader resumes", () => {
   const pair = new Pair({ windowBytes: 1000 });
   pair.reads = false;
   const stream = pair.dial();
@@ -111,7 +111,7 @@ test("SimStreams: a reader that pauses backs the writer up, which drains when it
   assert.deepEqual(pair.told, ["n1 connect", "n1 drain"]);
 });
 
-test("SimStreams: a connection that breaks does so within a frame, and both sides are told", () => {
+test("SimStreams: a reset interrupts a frame, and both sides get ECONNRESET", () => {
   const pair = new Pair({ resetChance: 1 });
   pair.dial().write(TEXT);
   pair.run(50);
@@ -136,7 +136,7 @@ test("SimStreams: an orderly end arrives after the bytes, and closes both sides"
   assert.deepEqual(pair.told, ["n1 connect", "n2 end", "n2 close", "n1 end", "n1 close"]);
 });
 
-test("SimStreams: what is sent into a cut waits, and arrives when it is over", () => {
+test("SimStreams: bytes sent during a partition arrive after it heals", () => {
   const pair = new Pair();
   const stream = pair.dial();
   pair.run(10);
@@ -150,7 +150,7 @@ test("SimStreams: what is sent into a cut waits, and arrives when it is over", (
   assert.ok(pair.coverage.count("streamsResumed") > 0);
 });
 
-test("SimStreams: a half-open connection takes bytes in silence for ever", () => {
+test("SimStreams: a half-open connection reports no error until the remote machine is back", () => {
   const pair = new Pair({ windowBytes: 300 });
   const stream = pair.dial();
   pair.run(10);
@@ -167,7 +167,7 @@ test("SimStreams: a half-open connection takes bytes in silence for ever", () =>
   assert.equal(pair.streams.halfOpenCount, 0);
 });
 
-test("SimStreams: nobody there refuses, and a machine without power says nothing", () => {
+test("SimStreams: a closed port refuses connections, and a powered-off machine does not respond", () => {
   const pair = new Pair();
   pair.dial(2);
   pair.run(10);
@@ -180,7 +180,7 @@ test("SimStreams: nobody there refuses, and a machine without power says nothing
   assert.ok(pair.coverage.count("connectionsDropped") > 0);
 });
 
-test("SimStreams: a paused process is connected to, and hears of it when it goes on", () => {
+test("SimStreams: a connection to a paused process succeeds, and is accepted when the process resumes", () => {
   const pair = new Pair();
   pair.listener.pause();
   const stream = pair.dial();
@@ -193,7 +193,7 @@ test("SimStreams: a paused process is connected to, and hears of it when it goes
   assert.deepEqual(Buffer.from(pair.received), TEXT);
 });
 
-test("SimStreams: sockets above a server's limit are closed without a word", () => {
+test("SimStreams: connections beyond a server's socket limit are closed at once", () => {
   const pair = new Pair({}, 1);
   pair.dial();
   pair.run(10);

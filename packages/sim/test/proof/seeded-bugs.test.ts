@@ -47,7 +47,7 @@ test("seeded bug: a voter that grants every vote is caught (§5.2)", async () =>
 });
 
 // Rules: 59
-test("seeded bug: promises that leave before the disk has them are caught (Figure 2)", async () => {
+test("seeded bug: sending votes and acknowledgements before they are durable is caught (Figure 2)", async () => {
   class HastyCore extends RaftCore {
     override takeOutput(): Output {
       const output = super.takeOutput();
@@ -61,7 +61,7 @@ test("seeded bug: promises that leave before the disk has them are caught (Figur
   );
 });
 
-test("seeded bug: a storage that says durable before it is, is caught", async () => {
+test("seeded bug: storage that reports a write as durable too early is caught", async () => {
   class LyingStorage extends SimStorage {
     readonly #soon: (fn: () => void) => void;
 
@@ -97,7 +97,7 @@ test("seeded bug: a storage that forgets votes is caught (§5.2)", async () => {
   );
 });
 
-test("seeded bug: a follower that accepts entries it cannot place is caught (§5.3)", async () => {
+test("seeded bug: a follower that acknowledges entries despite a log mismatch is caught (§5.3)", async () => {
   const createCore = coreWithMessages((message) =>
     message.type === "AppendEntriesReply" && !message.success
       ? { ...message, success: true, matchIndex: message.prevLogIndex }
@@ -107,7 +107,7 @@ test("seeded bug: a follower that accepts entries it cannot place is caught (§5
 });
 
 // Rules: 62
-test("seeded bug: a majority of one is caught (§5.2, §5.4)", async () => {
+test("seeded bug: a node that counts itself alone as a majority is caught (§5.2, §5.4)", async () => {
   await assertCaughtAs(
     {
       createCore: (config, recovered, random, codec) => {
@@ -148,7 +148,7 @@ test("seeded bug: a leader that reads without asking a majority is caught (Diss.
   await assertCaughtAs({ createCore: (...given) => new HastyReader(...given) }, "Fresh Reads");
 });
 
-test("seeded bug: entries applied in another guise are caught (§5.4.3)", async () => {
+test("seeded bug: applying an altered copy of a committed entry is caught (§5.4.3)", async () => {
   class BentCore extends RaftCore {
     override takeOutput(): Output {
       const output = super.takeOutput();
@@ -165,14 +165,14 @@ test("seeded bug: entries applied in another guise are caught (§5.4.3)", async 
   );
 });
 
-test("seeded bug: a cluster that never campaigns is caught as dead (§5.2)", async () => {
+test("seeded bug: a cluster that never starts an election is caught as a liveness failure (§5.2)", async () => {
   class PatientCore extends RaftCore {
     override tick(): void {}
   }
   await assertCaughtAs({ createCore: (...given) => new PatientCore(...given) }, "Liveness");
 });
 
-test("seeded bug: an exception is caught with its origin", async () => {
+test("seeded bug: an exception in the Raft core is reported with its message", async () => {
   class FallingCore extends RaftCore {
     override propose(): never {
       throw new TypeError("fell over");
@@ -191,7 +191,7 @@ function coreWithCodec(
     new RaftCore(config, recovered, random, change(codec));
 }
 
-test("seeded bug: members that are in force one change late are caught (§6)", async () => {
+test("seeded bug: using the previous configuration instead of the latest is caught (§6)", async () => {
   const createCore = coreWithCodec((codec) => {
     const seen: { readonly text: string; readonly configuration: Configuration }[] = [];
     return {
@@ -232,7 +232,7 @@ test("seeded bug: learners that count as voters are caught (Diss. §4.2.1)", asy
   await assertCaughtAs({ createCore }, "Configuration Safety");
 });
 
-test("seeded bug: servers that campaign against a leader that is heard are caught (§6)", async () => {
+test("seeded bug: servers that start an election against a live leader are caught (§6)", async () => {
   const createCore = coreWithMessages((message) => {
     if (message.type === "PreVoteReply") return { ...message, voteGranted: true };
     if (message.type === "RequestVote") return { ...message, leadershipTransfer: true };
@@ -262,7 +262,7 @@ test("seeded bug: a log that is compacted before the snapshot is durable is caug
   );
 });
 
-test("seeded bug: a log that stays where a snapshot contradicts it is caught (§7)", async () => {
+test("seeded bug: keeping a log that conflicts with an installed snapshot is caught (§7)", async () => {
   class KeepingStorage extends SimStorage {
     override persist(batch: PersistBatch, done: () => void): void {
       const { snapshot } = batch;
@@ -277,7 +277,7 @@ test("seeded bug: a log that stays where a snapshot contradicts it is caught (§
   );
 });
 
-test("seeded bug: a snapshot without the members of its index is caught (§7)", async () => {
+test("seeded bug: a snapshot with the wrong configuration for its index is caught (§7)", async () => {
   class MemberlessStorage extends SimStorage {
     readonly #first: Configuration;
 
@@ -333,11 +333,11 @@ class ChangedMachine extends KvStateMachine {
   }
 }
 
-test("seeded bug: a store that does every repeat again is caught (Diss. §6.3)", async () => {
+test("seeded bug: a store that applies retried writes twice is caught (Diss. §6.3)", async () => {
   await assertCaughtAs({ createStateMachine: () => new ChangedMachine() }, "Exactly Once");
 });
 
-test("seeded bug: sessions that no snapshot carries are caught (Diss. §6.3)", async () => {
+test("seeded bug: losing sessions when a snapshot is restored is caught (Diss. §6.3)", async () => {
   class ForgettingMachine extends ChangedMachine {
     protected override forgetsSessions(): boolean {
       return this.isRestored;
@@ -350,7 +350,7 @@ test("seeded bug: sessions that no snapshot carries are caught (Diss. §6.3)", a
   );
 });
 
-test("seeded bug: a snapshot that is not the state of its index is caught (§7)", async () => {
+test("seeded bug: a snapshot whose state differs from a replay up to its index is caught (§7)", async () => {
   class StrayMachine extends KvStateMachine {
     override restore(): StateRestorer {
       const restorer = super.restore();
@@ -368,7 +368,7 @@ test("seeded bug: a snapshot that is not the state of its index is caught (§7)"
   await assertCaughtAs({ createStateMachine: () => new StrayMachine() }, "Snapshot Equals Replay");
 });
 
-test("seeded bug: leases by a clock that stands still in pauses are caught (Diss. §6.4.1)", async () => {
+test("seeded bug: read leases timed by a clock that stops during pauses are caught (Diss. §6.4.1)", async () => {
   const createClock: NonNullable<NodeParts["createClock"]> = (process) => {
     let lastMs = 0;
     let lostMs = 0;
@@ -397,7 +397,7 @@ test("seeded bug: leases by a clock that stands still in pauses are caught (Diss
   assertIs(failure, ["Fresh Reads"]);
 });
 
-test("seeded bug: leases of rounds that nobody echoed are caught before a read is wrong (Diss. §6.4.1)", async () => {
+test("seeded bug: a read lease based on an unconfirmed heartbeat round is caught (Diss. §6.4.1)", async () => {
   class HastyCore extends RaftCore {
     override view(): RaftView {
       const view = super.view();
@@ -413,7 +413,7 @@ test("seeded bug: leases of rounds that nobody echoed are caught before a read i
   assertIs(failure, ["Fresh Reads"]);
 });
 
-test("seeded bug: a damaged log that votes as if it were whole is caught (§5.4.1)", async () => {
+test("seeded bug: a node with a damaged log that votes as if the log were intact is caught (§5.4.1)", async () => {
   const createCore: NonNullable<NodeParts["createCore"]> = (config, recovered, random, codec) =>
     new RaftCore(config, { ...recovered, voteFloor: null }, random, codec);
   const failure = await firstFailure(

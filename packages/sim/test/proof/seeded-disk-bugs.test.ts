@@ -17,7 +17,7 @@ class SeededStorage extends SimStorage {
   }
 }
 
-test("seeded bug: a storage that forgets what finds no room is caught (Figure 2)", async () => {
+test("seeded bug: storage that silently drops writes on a full disk is caught (Figure 2)", async () => {
   class ForgetfulStorage extends SeededStorage {
     override persist(batch: PersistBatch, done: () => void): void {
       if (this.given.disk.trouble.isFull) this.given.process.soon(done);
@@ -50,7 +50,7 @@ test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", a
   assertIs(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
 });
 
-test("seeded bug: a received snapshot that nobody checks is caught where a crash tore it (§7)", async () => {
+test("seeded bug: installing a torn snapshot without verifying it is caught (§7)", async () => {
   const failure = await firstFailure(
     { createSnapshots: (options) => new SimSnapshotStore({ ...options, isSound: () => true }) },
     ({ faults, snapshots, streams, changeGapMeanUs }) =>
@@ -64,7 +64,7 @@ test("seeded bug: a received snapshot that nobody checks is caught where a crash
   assertIs(failure, ["Snapshot Equals Replay", "No Exception"]);
 });
 
-test("seeded bug: a disk that never forgets makes a campaign vacuous", async () => {
+test("seeded bug: a simulated disk that never loses writes is reported as a coverage gap", async () => {
   class EternalStorage extends SeededStorage {
     override persist(batch: PersistBatch, done: () => void): void {
       const { disk, process } = this.given;

@@ -19,7 +19,7 @@ import { assertIs, firstFailure } from "../first-failure.ts";
 
 const hasOddReads = ({ faults }: SimulationPlan): boolean => faults.has("oddRead");
 
-test("seeded bug: a decoder that drops what a read ends in the middle of is caught", async (t) => {
+test("seeded bug: a decoder that drops frames split across reads is caught", async (t) => {
   t.mock.method(FrameDecoder.prototype, "push", pushWithoutMemory);
   const failure = await firstFailure({}, hasOddReads, "streams");
   assertIs(failure, ["Wire Sanity", "Liveness", "Admission"]);
@@ -40,7 +40,7 @@ function pushWithoutMemory(
   }
 }
 
-test("seeded bug: a client that sends a write again under a new number is caught (Diss. §6.3)", async () => {
+test("seeded bug: a client that retries a write with a new serial number is caught (Diss. §6.3)", async () => {
   class StubbornClient extends QuorateClient {
     override async put(...given: Parameters<QuorateClient["put"]>): Promise<PutResult> {
       try {
@@ -57,7 +57,7 @@ test("seeded bug: a client that sends a write again under a new number is caught
   assertIs(failure, ["Exactly Once", "Honest Outcomes"]);
 });
 
-test("seeded bug: a leader that answers when it has appended is caught (§5.3)", async (t) => {
+test("seeded bug: a leader that acknowledges a write before committing it is caught (§5.3)", async (t) => {
   answerAtAppend(t);
   const failure = await firstFailure({}, () => true, "streams");
   assertIs(failure, ["Acknowledged Writes Survive", "Exactly Once", "Fresh Reads"]);
@@ -86,7 +86,7 @@ function answerAtAppend(t: TestContext): void {
   );
 }
 
-test("seeded bug: a node that answers from before what the client has seen is caught (Diss. §6.4)", async (t) => {
+test("seeded bug: a node that serves an older revision than the client has seen is caught (Diss. §6.4)", async (t) => {
   // oxlint-disable-next-line typescript/unbound-method -- called with its object below
   const { read } = ReadRequests.prototype;
   t.mock.method(
@@ -102,7 +102,7 @@ test("seeded bug: a node that answers from before what the client has seen is ca
   assertIs(await firstFailure({}, () => true, "streams"), ["Fresh Reads"]);
 });
 
-test("seeded bug: a stream that leaves out events and does not say so is caught", async (t) => {
+test("seeded bug: an event stream that silently drops events is caught", async (t) => {
   // oxlint-disable-next-line typescript/unbound-method -- called with its object below
   const { since } = EventRing.prototype;
   t.mock.method(
@@ -116,17 +116,17 @@ test("seeded bug: a stream that leaves out events and does not say so is caught"
   assertIs(await firstFailure({}, () => true, "streams"), ["Wire Sanity"]);
 });
 
-test("seeded bug: a stream that does not tell what changed is caught", async (t) => {
+test("seeded bug: a subscription that sends no state changes is caught", async (t) => {
   t.mock.method(Subscription.prototype, "onStateChanged", () => undefined);
   assertIs(await firstFailure({}, () => true, "streams"), ["Liveness"]);
 });
 
-test("seeded bug: a node that lets in whoever says hello is caught (rules 35 to 38)", async (t) => {
+test("seeded bug: a node that admits every peer without checks is caught (rules 35 to 38)", async (t) => {
   t.mock.method(Admission.prototype, "check", () => null);
   assertIs(await firstFailure({}, () => true, "streams"), ["Admission", "Wire Sanity"]);
 });
 
-test("seeded bug: connections whose silence nobody notices are caught (L1)", async (t) => {
+test("seeded bug: never timing out half-open connections is caught (L1)", async (t) => {
   const links: { silenceMs: number } = PEER_LINK_DEFAULTS;
   const port: { silenceMs: number } = PORT_LIMITS.keepAlive;
   t.mock.property(links, "silenceMs", Infinity);
@@ -136,7 +136,7 @@ test("seeded bug: connections whose silence nobody notices are caught (L1)", asy
   assertIs(failure, ["Liveness", "No Disruption"]);
 });
 
-test("a run over streams takes no time, dice or timers but simulated ones", async (t) => {
+test("a simulation over byte streams uses no real clock, randomness or timers", async (t) => {
   const leak = (): never => assert.fail("the machine's own, in a simulation");
   t.mock.method(Date, "now", leak);
   t.mock.method(performance, "now", leak);
@@ -150,7 +150,7 @@ test("a run over streams takes no time, dice or timers but simulated ones", asyn
   }
 });
 
-test("a run over streams is the same again, also while another one runs", async () => {
+test("a simulation over byte streams is deterministic, even while another simulation runs", async () => {
   const run = (seed: number): ReturnType<typeof simulate> =>
     simulate(seed, { overrides: { fabric: "streams" } });
   const [first, other, again] = await Promise.all([run(4), run(5), run(4)]);

@@ -49,7 +49,7 @@ function valuesByField(): Map<string, Set<unknown>> {
   return fields;
 }
 
-test("RequestGenerator: produces every request of the registry", () => {
+test("RequestGenerator: produces every client request type", () => {
   const types = new Set(REQUESTS.map(({ type }) => type));
   assert.deepEqual([...types].sort(), Object.keys(CLIENT_REQUESTS).sort());
 });
@@ -62,7 +62,7 @@ test("RequestGenerator: varies every field of every request", () => {
   assert.deepEqual(constant, []);
 });
 
-test("RequestGenerator: produces empty, longest and too long keys and values", () => {
+test("RequestGenerator: produces empty, maximum-size and oversized keys and values", () => {
   const fields = valuesByField();
   for (const [path, max] of [
     ["Put.key", KEY_MAX_BYTES],
@@ -89,7 +89,7 @@ test("RequestGenerator: produces the widest and the deepest transactions that a 
   assert.ok(valid.length > 0.7 * all.length, `${valid.length} of ${all.length} are valid`);
 });
 
-test("RequestGenerator: every request arrives as it was sent", () => {
+test("RequestGenerator: every generated request survives an encode and decode round trip", () => {
   for (const request of REQUESTS.slice(0, 4000)) {
     const received = decodeBody(encodeFrame(request).subarray(FRAME_PREFIX_BYTES));
     assert.deepEqual(comparable(received), comparable(request));

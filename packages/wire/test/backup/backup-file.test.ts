@@ -54,7 +54,7 @@ function folderOf(t: TestContext): string {
   return folder;
 }
 
-test("a backup decodes however it is split", () => {
+test("a backup decodes to the same content for every chunk size", () => {
   const bytes = encode();
   const id = bytes.subarray(-32).toString("hex");
   const summary = { id, header, contentBytes: 200, sizeBytes: bytes.length };
@@ -63,7 +63,7 @@ test("a backup decodes however it is split", () => {
   }
 });
 
-test("no prefix, no extension and no flipped bit passes for a backup", () => {
+test("a backup that is truncated, has extra bytes or has any bit flipped is refused", () => {
   const bytes = encode();
   for (let at = 0; at < bytes.length; at++) {
     assert.throws(() => decode(bytes.subarray(0, at)), { code: "incomplete" });
@@ -110,7 +110,7 @@ test("a padded backup with a changed byte is refused", () => {
   }
 });
 
-test("other files and newer formats are told apart, and new header fields are ignored", () => {
+test("the backup decoder identifies foreign files and newer formats, and ignores unknown header fields", () => {
   assert.throws(() => decode(Buffer.from('{"key":"a"}')), { code: "foreign" });
   assert.throws(() => decode(gzipSync(encode())), /gzip: decompress it/u);
   const ofEtcd = Buffer.concat([Buffer.alloc(16), Buffer.from("edda0ced", "hex")]);
@@ -122,7 +122,7 @@ test("other files and newer formats are told apart, and new header fields are ig
   assert.deepEqual(decode(encode(extended)).summary.header, header);
 });
 
-test("a saved file is private, and reads back", async (t) => {
+test("a saved backup file has mode 0600 and can be read back", async (t) => {
   const path = join(folderOf(t), "a.snap");
   const summary = await writeBackupFile(path, { header, content: [content] });
   assert.deepEqual(await readBackupFile(path), summary);
@@ -130,7 +130,7 @@ test("a saved file is private, and reads back", async (t) => {
   assert.equal(fs.statSync(path).mode & 0o777, 0o600);
 });
 
-test("a save that fails keeps the older backup and leaves nothing behind", async (t) => {
+test("a failed backup save keeps the older backup and leaves no temporary file", async (t) => {
   const folder = folderOf(t);
   const path = join(folder, "a.snap");
   const older = await writeBackupFile(path, { header, content: [content] });
@@ -143,7 +143,7 @@ test("a save that fails keeps the older backup and leaves nothing behind", async
   assert.deepEqual(await readBackupFile(path), older);
 });
 
-test("a save follows a link, and refuses a folder", async (t) => {
+test("saving a backup follows a symlink, and refuses a folder as its target", async (t) => {
   const folder = folderOf(t);
   const [real, link] = [join(folder, "real"), join(folder, "link")];
   fs.writeFileSync(real, "");

@@ -21,7 +21,7 @@ function pingWith(...field: readonly number[]): Uint8Array {
   return Uint8Array.of(0x93, 0x03, 0x01, ...field);
 }
 
-test("body: every MessagePack format but extensions may stand in a field", () => {
+test("message body: a field may use any MessagePack format except extensions", () => {
   const fields: readonly (readonly number[])[] = [
     [0x7f],
     [0xe0],
@@ -61,7 +61,7 @@ test("body: every MessagePack format but extensions may stand in a field", () =>
   }
 });
 
-test("body: every extension format is refused, whatever its type", () => {
+test("message body: every MessagePack extension format is refused", () => {
   const extensions: readonly (readonly number[])[] = [
     [0xd4, 0x72, 0x40],
     [0xd5, 0x72, 0x40, 0],
@@ -77,30 +77,30 @@ test("body: every extension format is refused, whatever its type", () => {
   assertRefused(packr.pack([3, 1, [undefined]]), "extension");
 });
 
-test("body: a record definition of msgpackr is refused and leaves nothing behind", () => {
+test("message body: a msgpackr record definition is refused and does not affect later decoding", () => {
   const records = new Packr({ useRecords: true });
   assertRefused(records.pack([3, { nonce: 1 }, { nonce: 2 }]), "extension");
   assert.deepEqual(decodeBody(Uint8Array.of(0x92, 0x03, 0x40)), { type: "Ping", nonce: 0x40 });
 });
 
-test("body: the byte that MessagePack never uses is refused", () => {
+test("message body: the reserved MessagePack byte 0xc1 is refused", () => {
   assertRefused(pingWith(0xc1), "badFormat");
 });
 
-test("body: map keys are text", () => {
+test("message body: map keys must be strings", () => {
   assertRefused(pingWith(0x81, 0x01, 0xc0), "badFormat");
   assertRefused(pingWith(0x81, 0x91, 0xc0, 0xc0), "badFormat");
   assertRefused(pingWith(0x81), "truncated");
 });
 
-test("body: nothing, a scalar and a map are no message", () => {
+test("message body: an empty body, a scalar and a map are refused", () => {
   assertRefused(new Uint8Array(0), "truncated");
   assertRefused(Uint8Array.of(0x03), "badFormat");
   assertRefused(Uint8Array.of(0x80), "badFormat");
   assertRefused(Uint8Array.of(0x90), "unknownType");
 });
 
-test("body: nests to its limit and no deeper", () => {
+test("message body: nesting is accepted up to the depth limit and refused beyond it", () => {
   const nested = (depth: number): Uint8Array =>
     pingWith(...new Uint8Array(depth - 1).fill(0x91), 0xc0);
   assert.deepEqual(decodeBody(nested(NESTING_MAX_DEPTH)), { type: "Ping", nonce: 1 });
@@ -109,11 +109,11 @@ test("body: nests to its limit and no deeper", () => {
   assertRefused(pingWith(...nestedMaps, 0xc0), "tooDeep");
 });
 
-test("body: eight million opened arrays are refused without a stack overflow", () => {
+test("message body: eight million nested arrays are refused without a stack overflow", () => {
   assertRefused(new Uint8Array(8 * 1024 * 1024).fill(0x91), "tooDeep");
 });
 
-test("body: four billion announced elements cost nothing", () => {
+test("message body: a declared length of four billion elements is refused as truncated", () => {
   for (const format of [0xdd, 0xdf]) {
     assertRefused(Uint8Array.of(format, 0xff, 0xff, 0xff, 0xff), "truncated");
   }
@@ -122,7 +122,7 @@ test("body: four billion announced elements cost nothing", () => {
   }
 });
 
-test("body: holds a limited number of values", () => {
+test("message body: a body with more values than the limit is refused", () => {
   // The body itself, its type code, the nonce and the inner array are values too.
   const inner = (count: number): Uint8Array =>
     packr.pack([3, 1, Array.from({ length: count }, () => 0)]);

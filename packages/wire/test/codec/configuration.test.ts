@@ -22,12 +22,12 @@ test("configuration: decodes to what was encoded", () => {
   );
 });
 
-test("configuration: one of before addresses, staging and retired ids has none of them", () => {
+test("configuration: the old encoding without addresses, staging and retired ids decodes with empty lists", () => {
   const members = decodeConfiguration(packr.pack([["n1", "n2"], [], ["n3"]]));
   assert.deepEqual(members, configurationOf({ voters: ["n1", "n2"], learners: ["n3"] }));
 });
 
-test("configuration: the confirmed members come last, with or without an origin", () => {
+test("configuration: confirmed members are encoded last, with or without an origin", () => {
   const members = configurationOf({ voters: ["n1.0a1b2c"], confirmed: ["n1.0a1b2c"] });
   const bytes = packr.pack([["n1.0a1b2c"], [], [], [], [], [], null, ["n1.0a1b2c"]]);
   assert.deepEqual(decodeConfiguration(bytes), members);
@@ -62,7 +62,7 @@ test("configuration: fields of a newer version are ignored", () => {
   );
 });
 
-test("configuration: an origin names its founders with their data directories, sorted and once each", () => {
+test("configuration: an origin must list each initial member once, sorted and with its incarnation id", () => {
   const founder = { id: "n1", incarnation: "i1" };
   const members = {
     ...configurationOf({ voters: ["n1", "n2"] }),
@@ -95,12 +95,12 @@ test("configuration: an origin names its founders with their data directories, s
   }
 });
 
-test("configuration: a server that waits to be added has no voters", () => {
+test("configuration: an empty voter list survives a round trip", () => {
   const waiting = configurationOf({ voters: [] });
   assert.deepEqual(decodeConfiguration(encodeConfiguration(waiting)), waiting);
 });
 
-test("configuration: one that is unsorted or has a duplicate is refused", () => {
+test("configuration: an unsorted member list or a duplicate id is refused", () => {
   assertRefused([["n2", "n1"], [], []]);
   assertRefused([["n1", "n1"], [], []]);
   assertRefused([["n1"], ["n3", "n2"], []]);
@@ -110,7 +110,7 @@ test("configuration: one that is unsorted or has a duplicate is refused", () => 
   assertRefused([["n2"], [], [], [], [], ["n1", "n1"]]);
 });
 
-test("configuration: a staging server must be a learner, and a retired one no member", () => {
+test("configuration: a staging server must be a learner, and a retired server must not be a member", () => {
   assertRefused([["n1"], [], ["n2"], ["n3"]]);
   assertRefused([["n1"], [], [], ["n1"]]);
   assertRefused([["n1"], [], [], [], [], ["n1"]]);
@@ -139,12 +139,12 @@ test("configuration: addresses are pairs of an id and a text, sorted by id", () 
   }
 });
 
-test("configuration: a learner that votes is refused", () => {
+test("configuration: a server that is both a voter and a learner is refused", () => {
   assertRefused([["n1", "n2"], [], ["n2"]]);
   assertRefused([["n1"], ["n2"], ["n2"]]);
 });
 
-test("configuration: anything that is no such array is refused", () => {
+test("configuration: a value of the wrong shape or with an invalid id is refused", () => {
   for (const value of [null, 1, "n1", {}, [], [["n1"], []], [["n1"], [], null]]) {
     assertRefused(value);
   }

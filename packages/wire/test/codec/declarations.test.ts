@@ -45,7 +45,7 @@ test("declarations: no two messages share a code or a type", () => {
   assert.equal(new Set(codecs.map(({ type }) => type)).size, codecs.length);
 });
 
-test("levels: a request is known only to a node whose hello has its level and its capability", () => {
+test("request levels: a node supports a request only if its hello has the required level and capability", () => {
   const request = { ...CLIENT_REQUESTS.Measure, level: 2 };
   const isKnown = (requestLevel: number, capabilities = ["lab"]): boolean => {
     const frame = encodeFrame({ ...clientHello("n1", "b1", capabilities), requestLevel });
@@ -69,7 +69,7 @@ test("hello: a field that 0.3.0 ignores may be nil", () => {
   assert.deepEqual(Hello.fromFields([...released, ...nils]), Hello.fromFields(released));
 });
 
-test("levels: only the requests of 0.3.0 have none", () => {
+test("request levels: every request added after 0.3.0 declares a level", () => {
   const released = Object.values(CLIENT_REQUESTS).filter(({ level = 0 }) => level === 0);
   assert.equal(released.length, 43, "a new request needs a level, or it is sent to older nodes");
 });

@@ -22,7 +22,7 @@ function appendEntries(entries: readonly LogEntry[]): AppendEntries {
   };
 }
 
-test("memo: one run for several followers is encoded once, heartbeats between them or not", () => {
+test("entry encoding cache: entries sent to several followers are encoded once, even with heartbeats in between", () => {
   const run = [entry(1), entry(2)];
   const first = recordsOf(run);
   assert.equal(recordsOf(run), first);
@@ -32,7 +32,7 @@ test("memo: one run for several followers is encoded once, heartbeats between th
   assert.deepEqual(first, encodeEntries(run));
 });
 
-test("memo: runs that differ in any entry are told apart", () => {
+test("entry encoding cache: batches that differ in any entry are encoded separately", () => {
   const run = [entry(1), entry(2), entry(3)];
   recordsOf(run);
   for (const offset of run.keys()) {
@@ -43,14 +43,14 @@ test("memo: runs that differ in any entry are told apart", () => {
   assert.deepEqual(recordsOf(run.slice(0, 2)), encodeEntries(run.slice(0, 2)));
 });
 
-test("memo: a caller that changes its array afterwards gets the records of what it holds now", () => {
+test("entry encoding cache: an array that was modified after encoding is encoded again", () => {
   const run = [entry(1), entry(2)];
   recordsOf(run);
   run.push(entry(3));
   assert.deepEqual(recordsOf(run), encodeEntries(run));
 });
 
-test("memo: frames of one run share no memory with each other", () => {
+test("entry encoding cache: two frames of the same entries share no memory", () => {
   const message = appendEntries([entry(1), entry(2)]);
   const [first, second] = [encodeFrame(message), encodeFrame(message)];
   const expected = new Uint8Array(first);
@@ -59,7 +59,7 @@ test("memo: frames of one run share no memory with each other", () => {
   assert.deepEqual(decodeBody(encodeFrame(message).subarray(4)), message);
 });
 
-test("memo: a run that has no encoding leaves the last one in place", () => {
+test("entry encoding cache: a batch that fails to encode does not evict the cached batch", () => {
   const run = [entry(1)];
   const records = recordsOf(run);
   assert.throws(() => recordsOf([entry(0)]));

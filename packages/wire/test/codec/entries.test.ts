@@ -38,7 +38,7 @@ test("entries: decode to what was encoded, whatever the fields", () => {
   );
 });
 
-test("entries: written one by one they are what is encoded together", () => {
+test("entries: writing entries one by one gives the same bytes as encoding them together", () => {
   fc.assert(
     fc.property(fc.array(looseEntry, { maxLength: 8 }), fc.nat(100), (entries, roomBytes) => {
       const writer = new EntryWriter(roomBytes);
@@ -56,7 +56,7 @@ test("entries: written one by one they are what is encoded together", () => {
   );
 });
 
-test("entries: what was checked already is not checked again", () => {
+test("entries: checksums are skipped for records marked as already verified", () => {
   const torn = forged(25, [0x5a], true);
   assert.throws(() => decodeEntries(torn), isDecodeError("badChecksum"));
   assert.equal(decodeEntries(torn, true)[0]?.data[0], 0x5a);
@@ -84,13 +84,13 @@ test("entries: every change of one bit is refused", () => {
   }
 });
 
-test("entries: damage behind the size is a bad checksum", () => {
+test("entries: corruption after the size field is reported as a bad checksum", () => {
   for (const at of [4, 8, 15, 16, 24, 25, 27]) {
     assert.throws(() => decodeEntries(forged(at, [0x5a], true)), isDecodeError("badChecksum"));
   }
 });
 
-test("entries: bytes that end anywhere inside a record are refused", () => {
+test("entries: a record truncated at any byte is refused", () => {
   const records = encodeEntries([ENTRY, ENTRY]);
   const whole = records.length / 2;
   for (let length = 0; length <= records.length; length += 1) {
@@ -100,7 +100,7 @@ test("entries: bytes that end anywhere inside a record are refused", () => {
   }
 });
 
-test("entries: sizes that no record can have are refused before anything is read", () => {
+test("entries: an impossible record size is refused before the record is read", () => {
   const tooLarge = new Uint8Array(4);
   new DataView(tooLarge.buffer).setUint32(0, 17 + ENTRY_DATA_MAX_BYTES + 1);
   for (const size of [[0, 0, 0, 0], [0, 0, 0, 16], [0xff, 0xff, 0xff, 0xff], [...tooLarge]]) {
@@ -127,7 +127,7 @@ test("entries: data are views of the bytes they were decoded from", () => {
   assert.equal(entry?.data.buffer, bytes.buffer);
 });
 
-test("entries: an index or term that has no encoding is not written", () => {
+test("entries: encoding refuses an invalid index or term, and oversized data", () => {
   for (const value of [0, -1, 1.5, Number.NaN, 2 ** 53]) {
     assert.throws(() => encodeEntries([{ ...ENTRY, index: value }]), EncodeError);
     assert.throws(() => encodeEntries([{ ...ENTRY, term: value }]), EncodeError);
@@ -156,7 +156,7 @@ function largeEntry(sizeBytes: number, index = 1): LogEntry {
   return { ...ENTRY, index, data };
 }
 
-test("checksumOfEnd: is zlib's CRC-32 of those bytes", () => {
+test("checksumOfEnd: equals zlib's CRC-32 of the tail of an entry's data", () => {
   const entry = largeEntry(20_000);
   const end = entry.data.subarray(10);
   assert.equal(checksumOfEnd(entry, end), crc32(end));

@@ -110,7 +110,7 @@ function lengthOf(message: WireMessage): number {
   return LENGTHS[message.type] ?? 0;
 }
 
-test("fields: those behind the known ones are ignored in every message", () => {
+test("fields: unknown trailing fields are ignored in every message", () => {
   fc.assert(
     fc.property(wireMessage, (message) => {
       const defaults = defaultsOf(message.type);
@@ -125,7 +125,7 @@ test("fields: those behind the known ones are ignored in every message", () => {
 });
 
 for (const [type, arbitrary] of Object.entries<fc.Arbitrary<WireMessage>>(messagesByType)) {
-  test(`${type}: refused with a field missing, and with a field of a wrong type`, () => {
+  test(`${type}: decoding refuses a missing field or a field of the wrong type`, () => {
     fc.assert(
       fc.property(arbitrary, (message) => {
         const fields = fieldsOf(message);
@@ -179,7 +179,7 @@ test("integers: a negative zero becomes zero", () => {
   assert.deepEqual(decodeBody(body), { type: "Ping", nonce: 0 });
 });
 
-test("types: a code that this version does not know is refused", () => {
+test("message types: an unknown type code is refused", () => {
   for (const code of [0, 0x0f, 0x7f, 2 ** 40, -1, "Ping", null, [3]]) {
     assert.throws(
       () => decodeBody(packr.pack([code, 1])),
@@ -202,7 +202,7 @@ test("identifiers: bytes that are not UTF-8 are refused", () => {
   assert.throws(() => decodeBody(body), DecodeError);
 });
 
-test("Hello: a peer's name is an identifier, a client's is free", () => {
+test("Hello: a peer's name must be an identifier, but a client's name may be free text", () => {
   const hello = (role: string, from: string): unknown[] => [
     0x01,
     1,
@@ -230,19 +230,19 @@ test("Hello: a peer's name is an identifier, a client's is free", () => {
   );
 });
 
-test("words: one that is not in the list is refused", () => {
+test("enum fields: an unknown value is refused", () => {
   assertBadField([0x02, "noSuchCode", "", ""], "HelloRefused.code");
   assertBadField([0x3f, 1, "noLeader", "perhaps", "", null, null], "ErrorReply.outcome");
   assertBadField([0x20, 1, Buffer.of(1), 2], "Get.consistency");
 });
 
-test("Subscribe: the rate of states lies between 1 and 50", () => {
+test("Subscribe: stateRateMaxHz must be an integer from 1 to 50", () => {
   for (const rate of [0, 51, 2.5]) {
     assertBadField([0x25, 1, rate, null, 0], "Subscribe.stateRateMaxHz");
   }
 });
 
-test("AppendEntries: entries are the run after prevLogIndex, with terms that never fall (§5.3)", () => {
+test("AppendEntries: entries must follow prevLogIndex without gaps, and their terms must not decrease (§5.3)", () => {
   const base: WireMessage = {
     type: "AppendEntries",
     term: 5,
@@ -314,7 +314,7 @@ test("status: a key __proto__ changes no prototype", () => {
   assert.deepEqual(delta, { type: "StreamDelta", requestId: 1, changed: { uptimeMs: 2 } });
 });
 
-test("events: facts have plain names and plain values", () => {
+test("events: details must have simple names and scalar values", () => {
   const [event] = fc.sample(nodeEvent, { numRuns: 1, seed: 1 });
   const withDetails = (details: unknown): unknown[] => [0x42, 1, [{ ...event, details }]];
   assert.equal(decodeBody(packr.pack(withDetails({ peer: "n2", lost: 3 }))).type, "StreamEvents");
@@ -334,7 +334,7 @@ test("events: facts have plain names and plain values", () => {
   }
 });
 
-test("texts for people: the sender cuts what the receiver would refuse", () => {
+test("error texts: the sender truncates a message to the length that the receiver accepts", () => {
   const long = "é".repeat(600);
   const refused = decodeBody(
     bodyOf({ type: "HelloRefused", code: "wrongNode", message: long, remedy: long }),
@@ -345,7 +345,7 @@ test("texts for people: the sender cuts what the receiver would refuse", () => {
   assertBadField([0x02, "wrongNode", long, ""], "HelloRefused.message");
 });
 
-test("packed records: refused unless they are whole, and their lengths fit their bytes", () => {
+test("RangeReply: packed records are refused if they are incomplete or their lengths do not match the data", () => {
   const head = [0x60, 1, 12, [], 1, null, 0];
   const reply = (bytes: number, last: unknown): unknown[] => [...head, Buffer.alloc(bytes), last];
   const record = [1, 2, 3, 12, 4, "a0"];
@@ -385,7 +385,7 @@ test("an error's reason is read from its text only if the node is too old to sen
   assert.equal(decode("permissionDenied", "reworded", null, null, "bob").user, "bob");
 });
 
-test("a JoinReply's text asks for an operator only if the node is too old to say so", () => {
+test("JoinReply: needsOperator is inferred from the text only if the node is too old to send the field", () => {
   const older = [0x89, 1, "waiting", false, "If it is lost: quorate member promote n1"];
   assert.partialDeepStrictEqual(decodeBody(packr.pack(older)), { needsOperator: true });
   assert.partialDeepStrictEqual(decodeBody(packr.pack([...older, false])), {

@@ -65,7 +65,7 @@ test("decodeBody: damaged messages decode or are refused", () => {
   );
 });
 
-test("decodeBody: every shorter piece of a message is refused", () => {
+test("decodeBody: a truncated message is refused", () => {
   fc.assert(
     fc.property(wireMessage, (message) => {
       const body = encodeFrame(message).subarray(4);
@@ -78,7 +78,7 @@ test("decodeBody: every shorter piece of a message is refused", () => {
   );
 });
 
-test("decodeBody: refused bodies leave nothing behind for the next one", () => {
+test("decodeBody: a refused body does not affect the decoding of the next body", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), wireMessage, (rubbish, message) => {
       assertDecodesOrRefuses(rubbish);

@@ -20,7 +20,7 @@ const PUT = {
   session: null,
 } as const;
 
-test("encodeFrame: no later frame changes one that the caller holds", () => {
+test("encodeFrame: encoding more frames does not change a frame returned earlier", () => {
   fc.assert(
     fc.property(wireMessage, wireMessage, (first, second) => {
       const held = encodeFrame(first);
@@ -41,7 +41,7 @@ test("encodeConfiguration: no later encoding changes bytes that the caller holds
   assert.deepEqual(held, expected);
 });
 
-test("encodeEntries: its bytes fill an ArrayBuffer of their own", () => {
+test("encodeEntries: the result occupies its whole ArrayBuffer", () => {
   const data = Uint8Array.of(1);
   const bytes = encodeEntries([{ index: 1, term: 1, kind: "command", data }]);
   assert.equal(bytes.buffer.byteLength, bytes.byteLength);
@@ -68,7 +68,7 @@ test("encodeFrame: a frame shares no memory with the message's bytes", () => {
   }
 });
 
-test("encodeFrame: a body may have the limit's size and not one byte more", () => {
+test("encodeFrame: accepts a body of exactly the size limit and refuses one byte more", () => {
   const overhead = encodeFrame({ ...PUT, value: new Uint8Array(70_000) }).length - 4 - 70_000;
   const largest = new Uint8Array(FRAME_BODY_MAX_BYTES - overhead);
   assert.equal(encodeFrame({ ...PUT, value: largest }).length, 4 + FRAME_BODY_MAX_BYTES);
@@ -78,7 +78,7 @@ test("encodeFrame: a body may have the limit's size and not one byte more", () =
   );
 });
 
-test("encodeFrame: a hello larger than the other side buffers is not sent", () => {
+test("encodeFrame: refuses a hello that exceeds the receiver's size limit", () => {
   const hello: WireMessage = {
     type: "Hello",
     protocolVersion: 1,
@@ -97,7 +97,7 @@ test("encodeFrame: a hello larger than the other side buffers is not sent", () =
   assert.throws(() => encodeFrame(hello), EncodeError);
 });
 
-test("encodeFrame: the longest refusal fits a first frame", () => {
+test("encodeFrame: the longest HelloRefused fits within the handshake's size limit", () => {
   const text = "\u4e2d".repeat(600);
   const frame = encodeFrame({
     type: "HelloRefused",
@@ -108,7 +108,7 @@ test("encodeFrame: the longest refusal fits a first frame", () => {
   assert.ok(frame.length - 4 <= HELLO_BODY_MAX_BYTES, `${frame.length} bytes`);
 });
 
-test("decodeBody: keys and values are views of the body, whichever class holds it", () => {
+test("decodeBody: keys and values are views of the body, whether it is a Buffer or a Uint8Array", () => {
   const frame = encodeFrame({ ...PUT, value: new Uint8Array(300) });
   for (const body of [frame.subarray(4), Buffer.from(frame.subarray(4))]) {
     const decoded = decodeBody(body);
@@ -118,7 +118,7 @@ test("decodeBody: keys and values are views of the body, whichever class holds i
   }
 });
 
-test("decodeBody: entries do not hold on to the body", () => {
+test("decodeBody: decoded log entries share no memory with the body", () => {
   const frame = encodeFrame({
     type: "AppendEntries",
     term: 1,
@@ -136,7 +136,7 @@ test("decodeBody: entries do not hold on to the body", () => {
   assert.notEqual(decoded.entries[0]?.data.buffer, frame.buffer);
 });
 
-test("encodeFrameParts: together they are the frame, whatever the message", () => {
+test("encodeFrameParts: the concatenated parts equal the result of encodeFrame for any message", () => {
   const isFirstFrame = ({ type }: WireMessage): boolean => type.startsWith("Hello");
   fc.assert(
     fc.property(
@@ -152,7 +152,7 @@ test("encodeFrameParts: together they are the frame, whatever the message", () =
   );
 });
 
-test("encodeFrameParts: large bytes are a part as they are, small ones are copied", () => {
+test("encodeFrameParts: large values are passed by reference, and small values are copied", () => {
   const found = { createRevision: 1, modRevision: 2, version: 3 };
   const reply = { type: "GetReply", requestId: 1, revision: 4, appliedIndex: 5 } as const;
   for (const ageMs of [0, 7]) {
@@ -177,7 +177,7 @@ test("encodeFrame: after a large message, a small frame keeps little memory aliv
   assert.ok(encodeFrame({ type: "Ping", nonce: 1 }).buffer.byteLength <= 128 * 1024);
 });
 
-test("encodeFrameParts: small frames follow each other in memory, and stay as they were", () => {
+test("encodeFrameParts: small frames are contiguous in memory and are not overwritten later", () => {
   const parts: { bytes: Uint8Array; start: number; end: number }[] = [];
   for (let nonce = 0; nonce < 30_000; nonce += 1) {
     encodeFrameParts({ type: "Ping", nonce }, (bytes, start, end) =>
@@ -191,7 +191,7 @@ test("encodeFrameParts: small frames follow each other in memory, and stay as th
   }
 });
 
-test("encodeEventsOnce: frames have the same bytes as without it, and share those of the events", () => {
+test("encodeEventsOnce: frames share the encoded events, and their bytes are unchanged", () => {
   fc.assert(
     fc.property(messagesByType.WatchEvents, (generated) => {
       const message = { ...generated, events: [...generated.events] };

@@ -28,7 +28,7 @@ function lacksNames(message: WireMessage): boolean {
 for (const file of vectorFiles()) {
   const isCurrent = file.startsWith(`v${PROTOCOL_VERSION}/`);
   for (const { name, message, frame } of readVectors(file)) {
-    test(`vector ${file}, ${name}: decodes${isCurrent ? " and encodes" : ""} as it always did`, () => {
+    test(`golden vector ${file}, ${name}: decodes${isCurrent ? " and encodes" : ""} as recorded`, () => {
       if (file.endsWith("/entries.json")) {
         assert.deepEqual(decodeEntries(frame), message);
         if (isCurrent) assert.equal(hex(encodeEntries(message as LogEntry[])), hex(frame));
@@ -50,7 +50,7 @@ for (const file of vectorFiles()) {
 }
 
 // Rules: S6
-test("vectors: every message type of this version has one", () => {
+test("every message type of the current protocol version has a golden vector", () => {
   const covered = new Set<string>();
   for (const file of vectorFiles().filter((name) => name.startsWith(`v${PROTOCOL_VERSION}/`))) {
     for (const { message } of readVectors(file)) covered.add((message as WireMessage).type);

@@ -39,7 +39,7 @@ function rangeOf(size: number): Buffer {
   return etcd.RangeResponse.frame({ count: size, kvs: [{ value: Buffer.alloc(size) }] });
 }
 
-test("etcd client: a stream yields its responses, however they are cut, and then its status", async (t) => {
+test("etcd client: a stream yields responses of any size, and then reports its gRPC status", async (t) => {
   const sizes = [1, 100_000, 0, 2];
   const client = await scripted(t, replying(Buffer.concat(sizes.map(rangeOf)), "11"));
   const counts: number[] = [];
@@ -50,7 +50,7 @@ test("etcd client: a stream yields its responses, however they are cut, and then
   assert.deepEqual(counts, sizes);
 });
 
-test("etcd client: each failure has its code, and the next call works", async (t) => {
+test("etcd client: each kind of failure maps to its gRPC code, and the next call succeeds", async (t) => {
   const failures: [Reaction, object][] = [
     [
       (stream) =>
@@ -74,7 +74,7 @@ test("etcd client: each failure has its code, and the next call works", async (t
   });
 });
 
-test("etcd client: a call that found no server is known not to be applied", async () => {
+test("etcd client: a call that cannot connect fails with NotSentError", async () => {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   using client = new etcd.EtcdClient(`127.0.0.1:${(server.address() as AddressInfo).port}`);
@@ -83,7 +83,7 @@ test("etcd client: a call that found no server is known not to be applied", asyn
   await assert.rejects(client.call("Put", {}), etcd.NotSentError);
 });
 
-test("etcd client: an idle timeout ends a call only once nothing arrives", async (t) => {
+test("etcd client: the idle timeout restarts with each response", async (t) => {
   const opened = Promise.withResolvers<Parameters<Reaction>>();
   const client = await scripted(t, (...call) => opened.resolve(call));
   t.mock.timers.enable({ apis: ["setTimeout"] });

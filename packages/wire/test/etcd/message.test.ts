@@ -9,7 +9,7 @@ test("etcd messages: a frame has gRPC's prefix, and protobuf's bytes", () => {
   assert.equal(frame.toString("hex"), "00000000080a01611896012001");
 });
 
-test("etcd messages: a decoded message owns every field, so that it can be spread", () => {
+test("etcd messages: every field of a decoded message is an own property, so spreading copies it", () => {
   const decoded = etcd.RangeRequest.decode(Buffer.from("0a0161", "hex"));
   assert.deepEqual({ ...decoded }, { ...etcd.RangeRequest.zero, key: Buffer.from("a") });
 });
@@ -35,7 +35,7 @@ test("etcd messages: a truncated message is refused", () => {
   assert.throws(() => etcd.PutRequest.decode(Buffer.from("0a0561", "hex")), /unexpected EOF/u);
 });
 
-test("etcd messages: no zero value is sent, but an empty message is", () => {
+test("etcd messages: zero values are omitted, but an empty nested message is encoded", () => {
   const kv = { ...etcd.KeyValue.zero, key: Buffer.from("a") };
   const reply = { ...etcd.WatchResponse.zero, header: {}, events: [{ type: 0, kv }] };
   assert.equal(bodyOf(etcd.WatchResponse.frame(reply)).toString("hex"), "0a005a0512030a0161");
@@ -44,14 +44,14 @@ test("etcd messages: no zero value is sent, but an empty message is", () => {
 const decode = <T>(type: etcd.Message<T>, hex: string): T =>
   type.decode(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 
-test("etcd messages: a known field with the wrong wire type is refused in etcd's words", () => {
+test("etcd messages: a known field with the wrong wire type is refused with etcd's error text", () => {
   const message = "proto: wrong wireType = 0 for field Value";
   assert.throws(() => decode(etcd.PutRequest, "0a0161 1001"), { message });
   assert.throws(() => decode(etcd.TxnRequest, "1204 1202 2200"), /= 2 for field PrevKv$/u);
   assert.throws(() => decode(etcd.PutRequest, "0000"), /PutRequest: illegal tag 0/u);
 });
 
-test("etcd messages: the last member of a oneof replaces the others, and itself", () => {
+test("etcd messages: the last value of a oneof replaces all earlier values", () => {
   const get = { ...etcd.RangeRequest.zero, key: Buffer.from("b") };
   const step = { ...etcd.RequestOp.zero, requestRange: get };
   assert.deepEqual(decode(etcd.RequestOp, "12030a0161 0a030a0162"), step);
@@ -60,7 +60,7 @@ test("etcd messages: the last member of a oneof replaces the others, and itself"
   assert.equal(decode(etcd.WatchRequest, "0a00 1a00").createRequest, null);
 });
 
-test("etcd messages: a repeated scalar is replaced, a message merged, and a list packed or not", () => {
+test("etcd messages: when a field occurs twice, scalars are replaced, messages merged and lists concatenated", () => {
   assert.deepEqual(decode(etcd.PutRequest, "120161 2001 1200 2000"), etcd.PutRequest.zero);
   const { leader } = decode(etcd.ResignRequest, "0a021807 0a022009");
   assert.deepEqual([leader?.rev, leader?.lease], [7, "9"]);

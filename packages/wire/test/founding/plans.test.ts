@@ -41,7 +41,7 @@ const CASES: readonly (readonly [string, typeof init, SurveyedNode[], RegExp])[]
     /^fail mismatch: .*n2:1 belongs to d/u,
   ],
   [
-    "a node under another name",
+    "a node that is listed under the wrong name",
     init,
     [node("n1", { waiting: { name: "x" } })],
     /^fail mismatch: n1:1 is x, but is listed as n1/u,
@@ -53,13 +53,13 @@ const CASES: readonly (readonly [string, typeof init, SurveyedNode[], RegExp])[]
     /^wait refused: a founder needs auto-join/u,
   ],
   [
-    "an older release",
+    "a node of an older release",
     restore,
     [node("n1", { hello: { capabilities: [] } })],
     /^fail unusable: n1 runs an older version/u,
   ],
   [
-    "the archive's own cluster",
+    "a node that still has the backed-up cluster's data",
     restore,
     [node("n1", { hello: { isEmpty: false, origin: "saved" } })],
     /^fail hasHistory: .* is on n1/u,
@@ -73,14 +73,14 @@ const CASES: readonly (readonly [string, typeof init, SurveyedNode[], RegExp])[]
 ];
 
 for (const [what, decide, nodes, expected] of CASES) {
-  test(`${decide.name}: does not found with ${what}`, () => {
+  test(`${decide.name}: does not create a cluster with ${what}`, () => {
     const step = decide(...nodes);
     assert.ok("code" in step);
     assert.match(`${step.kind} ${step.code}: ${step.why.join()}`, expected);
   });
 }
 
-test("init: an endpoint that is not listed is no founder, and no obstacle", () => {
+test("init: an endpoint that is not in the initial member list is ignored", () => {
   assert.deepEqual(init(node("n1"), node("n2")), {
     kind: "found",
     reservation: { ballot: 1, founders: [{ id: "n1", incarnation: "n1" }] },

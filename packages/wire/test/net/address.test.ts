@@ -17,7 +17,7 @@ test("parseAddress: reads names, IPv4 and bracketed IPv6, and formatAddress writ
   }
 });
 
-test("parseAddress: refuses what is not host:port", () => {
+test("parseAddress: refuses text that is not host:port", () => {
   const wrong = ["", ":", "n1", "n1:", ":7001", "n1:65536", "n1:-1", "n1:7e3", "::1:7001", "a b:1"];
   const hostless = ["a/b:1", "a@b:1", "a,b:1", "\u001b:1", "a\u009bb:1", '"n1":1'];
   for (const text of [...wrong, ...hostless, "[::1]", "[n1]:7001", "http://n1:7001", "n1:7001 "]) {

@@ -30,7 +30,7 @@ function fragmentsOf(frame: Uint8Array, random: SeededRandom): Uint8Array[] {
   ]);
 }
 
-test("AdmittedFrames: however input is cut and stopped, each request is read or skipped, in order", () => {
+test("AdmittedFrames: each request is read or skipped in order, for any chunking and any pauses", () => {
   for (let seed = 0; seed < 100; seed++) {
     const random = new SeededRandom(`frames ${seed}`);
     const frames = Array.from({ length: 12 }, (_, at) =>
@@ -69,7 +69,7 @@ test("AdmittedFrames: however input is cut and stopped, each request is read or 
   }
 });
 
-test("AdmittedFrames: a skipped body takes no memory, also in fragments", () => {
+test("AdmittedFrames: a skipped body is not buffered, even if it arrives in fragments", () => {
   const random = new SeededRandom("skipped");
   const sink = { isOpen: () => true, onBody() {} };
   const reader = new AdmittedFrames(
@@ -85,7 +85,7 @@ test("AdmittedFrames: a skipped body takes no memory, also in fragments", () => 
   }
 });
 
-test("FrameDecoder: hands over a frame that has partly arrived", () => {
+test("FrameDecoder: takeUnfinished returns the bytes of a partly received frame", () => {
   const frame = putOf(1, 300);
   for (const length of [0, 1, 3, 4, 5, 200]) {
     const decoder = new FrameDecoder(1000);

@@ -50,7 +50,7 @@ function conversation({ turnMs = 0.01, wakesSlowly = true } = {}): {
   };
 }
 
-test("BusyPoll: a socket polls for quick answers once the sides take turns, for 0.1 ms at most", () => {
+test("BusyPoll: after many fast request-reply exchanges, a socket busy-polls for at most 0.1 ms", () => {
   const { talk } = conversation();
   assert.equal(talk(34, 0.05).polls, 0);
   assert.equal(talk(100, 0.05).polls, 100);
@@ -58,7 +58,7 @@ test("BusyPoll: a socket polls for quick answers once the sides take turns, for 
   assert.equal(talk(100, 0.05).polls, 100, "one late answer changes nothing");
 });
 
-test("BusyPoll: slow answers are polled for ever more rarely, and quick ones again", () => {
+test("BusyPoll: polling backs off while replies are slow, and resumes when they are fast", () => {
   const { talk } = conversation();
   talk(2000, 0.5);
   assert.ok(talk(10_000, 0.5).polls <= 10);
@@ -66,18 +66,18 @@ test("BusyPoll: slow answers are polled for ever more rarely, and quick ones aga
   assert.equal(talk(100, 0.05).polls, 100);
 });
 
-test("BusyPoll: not where one answer in four is late", () => {
+test("BusyPoll: a socket rarely polls if one reply in four is late", () => {
   const { talk } = conversation();
   let polls = 0;
   for (let left = 2500; left > 0; left -= 1) polls += talk(3, 0.05).polls + talk(1, 0.5).polls;
   assert.ok(polls < 200, `${polls} of 10,000`);
 });
 
-test("BusyPoll: not between heartbeats, nor on a simulated loop", () => {
+test("BusyPoll: a socket does not poll between heartbeats or on a simulated event loop", () => {
   assert.equal(conversation().talk(100, 0.05, 50).polls, 0);
   assert.equal(conversation({ wakesSlowly: false }).talk(100, 0.05).polls, 0);
 });
 
-test("BusyPoll: ends where the clock stands still", () => {
+test("BusyPoll: polling stops after 1,000 iterations if the clock does not advance", () => {
   assert.equal(conversation({ turnMs: 0 }).talk(35, 0.05).turns, 1000);
 });

@@ -7,7 +7,7 @@ import { encodeFrame } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 import { N2, peerHello, secureHost } from "./certificates.ts";
 
-test("a port that is closing admits nobody whose TLS handshake ends later", async (t) => {
+test("a closing listener rejects a connection whose TLS handshake completes after close began", async (t) => {
   let onArrival = (): void => undefined;
   const isMemberHost = (): boolean => {
     onArrival();

@@ -49,7 +49,7 @@ test("Connection: knows the other side's hello and address", async (t) => {
   assert.equal(server.first().connection.remoteHello.from, "tester");
 });
 
-test("Connection: what is sent in one turn arrives in one read", async (t) => {
+test("Connection: messages sent in one event loop iteration arrive in one read", async (t) => {
   const server = await host(t);
   const { connection } = await connectTo(t, server.address);
   const entry = server.first();
@@ -63,7 +63,7 @@ test("Connection: what is sent in one turn arrives in one read", async (t) => {
   assert.equal(entry.recorder.batchCount - batchesBefore, 1);
 });
 
-test("Connection: flush hands everything to the socket within the turn", async (t) => {
+test("Connection: flush writes all queued messages to the socket at once", async (t) => {
   const server = await host(t);
   const { connection } = await connectTo(t, server.address);
   connection.send(put(1));
@@ -71,7 +71,7 @@ test("Connection: flush hands everything to the socket within the turn", async (
   assert.equal(connection.queuedBytes, 0);
 });
 
-test("Connection: takes frames in any chunking", async (t) => {
+test("Connection: decodes frames that arrive one byte at a time", async (t) => {
   const server = await host(t);
   const socket = await rawSocket(t, server.listener.port);
   socket.setNoDelay(true);
@@ -87,7 +87,7 @@ test("Connection: takes frames in any chunking", async (t) => {
   assert.deepEqual(await recorder.received(2), [put(1, 300), put(2)]);
 });
 
-test("Connection: close lets what was sent before arrive, and tells both sides once", async (t) => {
+test("Connection: close delivers the messages already sent, and notifies each side once", async (t) => {
   const server = await host(t);
   const { connection, recorder } = await connectTo(t, server.address);
   for (let id = 1; id <= 50; id += 1) connection.send(put(id, 50_000));
@@ -103,7 +103,7 @@ test("Connection: close lets what was sent before arrive, and tells both sides o
   assert.equal(connection.isOpen, false);
 });
 
-test("Connection: close ends a connection that is not being read, without a wait", async (t) => {
+test("Connection: close completes without a timeout even while reading is paused", async (t) => {
   // Time stands still, so no timer can end the connection.
   const { stack } = new ManualTime();
   const server = await host(t);
@@ -119,7 +119,7 @@ test("Connection: close ends a connection that is not being read, without a wait
   assert.equal(recorder.messages.length, 0, "nothing is handed over after close");
 });
 
-test("Connection: a peer that resets is an error value, not an event", async (t) => {
+test("Connection: a reset by the peer is reported through onClose, and later calls do not throw", async (t) => {
   const server = await host(t);
   const socket = await rawSocket(t, server.listener.port);
   const accepted = server.nextAccepted();
@@ -134,7 +134,7 @@ test("Connection: a peer that resets is an error value, not an event", async (t)
   connection.close();
 });
 
-test("Connection: pauseReading holds messages back, resumeReading lets them come", async (t) => {
+test("Connection: pauseReading holds back messages until resumeReading", async (t) => {
   const server = await host(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const entry = server.first();
@@ -151,7 +151,7 @@ test("Connection: pauseReading holds messages back, resumeReading lets them come
   assert.deepEqual(requestIds(await entry.recorder.received(3)), [1, 2, 3]);
 });
 
-test("Connection: reading goes on once neither its owner nor a backlog holds it back", async (t) => {
+test("Connection: reading resumes only after both resumeReading and a drained send queue", async (t) => {
   const server = await host(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   const other = await connectTo(t, server.address);
@@ -184,7 +184,7 @@ test("Connection: reading goes on once neither its owner nor a backlog holds it 
   }
 });
 
-test("Connection: nothing waits any more for a side that is let go", async (t) => {
+test("Connection: destroy discards the send queue", async (t) => {
   const server = await host(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   connection.pauseReading();
@@ -198,7 +198,7 @@ test("Connection: nothing waits any more for a side that is let go", async (t) =
   await recorder.closed;
 });
 
-test("Connection: a side that never reads is dropped once its queue is over the limit", async (t) => {
+test("Connection: a peer that never reads is disconnected once the send queue exceeds its limit", async (t) => {
   const server = await host(t, { queueMaxBytes: 1_000_000 });
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
@@ -218,7 +218,7 @@ test("Connection: a side that never reads is dropped once its queue is over the 
   assert.equal(connection.queuedBytes, 0);
 });
 
-test("Connection: a side that asks without reading is not read, then dropped", async (t) => {
+test("Connection: a peer that sends requests but reads no replies is throttled, then disconnected", async (t) => {
   const server = await host(t, { keepAlive: { intervalMs: 40, silenceMs: 200 } });
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
@@ -240,7 +240,7 @@ test("Connection: a side that asks without reading is not read, then dropped", a
   assert.ok(peakBytes < 16_000_000, `${peakBytes} bytes waited`);
 });
 
-test("Connection: a second hello breaks the protocol", async (t) => {
+test("Connection: a second hello closes the connection with a protocol error", async (t) => {
   const server = await host(t);
   const { connection, recorder } = await connectTo(t, server.address);
   connection.send(helloFrom("again"));
@@ -248,7 +248,7 @@ test("Connection: a second hello breaks the protocol", async (t) => {
   assert.equal((await recorder.closed)?.kind, "closed");
 });
 
-test("NetworkStack: hears of what breaks the protocol, and of nothing else", async (t) => {
+test("NetworkStack: onViolation is called for a protocol error, but not for a normal close", async (t) => {
   const heard: Error[] = [];
   const stack = { ...systemStack, onViolation: (error: Error): void => void heard.push(error) };
   const server = await host(t, { stack });
@@ -264,7 +264,7 @@ test("NetworkStack: hears of what breaks the protocol, and of nothing else", asy
   assert.deepEqual(heard, [closed]);
 });
 
-test("Connection: rubbish after the hello closes it as a fault of the other side", async (t) => {
+test("Connection: garbage after the hello closes the connection with a protocol error", async (t) => {
   const server = await host(t);
   const rubbish = [
     Uint8Array.of(0, 0, 0, 0),
@@ -297,7 +297,7 @@ test("Keep-alive: measures the round trip and answers pings", async (t) => {
   assert.equal(connection.roundTripMs, 7);
 });
 
-test("Keep-alive: notices a side that is connected and says nothing", async (t) => {
+test("Keep-alive: closes a connection whose peer stays silent", async (t) => {
   const { address } = await rawServer(t, (socket) => {
     socket.resume();
     socket.write(encodeFrame(helloFrom("n1")));
@@ -308,7 +308,7 @@ test("Keep-alive: notices a side that is connected and says nothing", async (t) 
   assert.equal((await recorder.closed)?.kind, "silent");
 });
 
-test("Keep-alive: a side that does not read for a while shows that it is there", async (t) => {
+test("Keep-alive: a peer that has paused reading is not timed out", async (t) => {
   const stack = steppedStack(10);
   const server = await host(t, { stack });
   const { connection, recorder } = await connectTo(t, server.address, {
@@ -322,7 +322,7 @@ test("Keep-alive: a side that does not read for a while shows that it is there",
   assert.equal(connection.isOpen, true);
 });
 
-test("Keep-alive: a side that says that it reads nothing for now is not given up with what waits for it", async (t) => {
+test("Keep-alive: a peer that has paused reading is not timed out even when data is queued for it", async (t) => {
   const stack = steppedStack(10);
   const server = await host(t, { stack });
   const { connection, recorder } = await connectTo(t, server.address, {
@@ -339,7 +339,7 @@ test("Keep-alive: a side that says that it reads nothing for now is not given up
   assert.equal(connection.isOpen, true);
 });
 
-test("Keep-alive: a stall of this process is not the other side's silence", async (t) => {
+test("Keep-alive: a stall of the local process does not time out the peer", async (t) => {
   const time = new ManualTime();
   const server = await host(t);
   const { connection, recorder } = await connectTo(t, server.address, {
@@ -355,7 +355,7 @@ test("Keep-alive: a stall of this process is not the other side's silence", asyn
   assert.equal(connection.isOpen, true);
 });
 
-test("Keep-alive: a Ping that a cut lost is asked again when the line is well, on both sides", async (t) => {
+test("Keep-alive: both sides ping again after a link that lost a Ping or Pong has healed", async (t) => {
   const keepAlive = { intervalMs: 10, silenceMs: 60_000 };
   const server = await host(t, { keepAlive });
   const { connection } = await connectTo(t, server.address, { keepAlive });
@@ -375,7 +375,7 @@ test("Keep-alive: a Ping that a cut lost is asked again when the line is well, o
   }
 });
 
-test("Connection: held in order until the caller has it, even when all comes at once", async (t) => {
+test("Connection: messages that arrive with the hello are delivered in order after the dial resolves", async (t) => {
   const { address } = await rawServer(t, (socket) => {
     socket.write(Buffer.concat([helloFrom("n1"), put(1), put(2)].map((m) => encodeFrame(m))));
     socket.once("data", () => socket.end());
@@ -386,7 +386,7 @@ test("Connection: held in order until the caller has it, even when all comes at 
   assert.equal((await recorder.closed)?.kind, "closed");
 });
 
-test("Connection: onDrain tells that a grown queue has gone", async (t) => {
+test("Connection: onDrain is called once when a backed-up send queue has emptied", async (t) => {
   const server = await host(t);
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
@@ -407,7 +407,7 @@ test("Connection: onDrain tells that a grown queue has gone", async (t) => {
   assert.equal(recorder.drainCount, 1);
 });
 
-test("Connection: reading goes on after a backlog, though more is sent all the time", async (t) => {
+test("Connection: reading resumes after a send backlog, even if sending never stops", async (t) => {
   const server = await host(t);
   const { connection } = await connectTo(t, server.address);
   const { connection: sending, recorder } = server.first();
@@ -425,7 +425,7 @@ test("Connection: reading goes on after a backlog, though more is sent all the t
   isOver = true;
 });
 
-test("Connection: reading goes on behind a frame of any size that the system takes at once", async (t) => {
+test("Connection: reading continues after a large frame is written without a drain event", async (t) => {
   const server = await host(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const { connection: answering, recorder: asked } = server.first();
@@ -445,7 +445,7 @@ test("Connection: reading goes on behind a frame of any size that the system tak
   assert.deepEqual(requestIds(recorder.messages), requestIds(asked.messages));
 });
 
-test("Connection: large bytes that are sent without a copy arrive whole, in order", async (t) => {
+test("Connection: a large zero-copy message arrives intact and in order", async (t) => {
   const server = await host(t);
   const { connection } = await connectTo(t, server.address);
   const value = new Uint8Array(new SharedArrayBuffer(3_000_000)).fill(5);

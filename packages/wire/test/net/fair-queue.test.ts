@@ -15,7 +15,7 @@ const anyJob = fc.constantFrom(...JOBS);
 const keyOf = (job: Job): unknown => job.owner ?? job;
 const unscheduled = (): FairQueue<Job> => new FairQueue({ soon: () => assert.fail() }, assert.fail);
 
-test("FairQueue: any mix of operations matches a line of owners and a list of jobs", () => {
+test("FairQueue: random operations match a round-robin reference model", () => {
   const kinds = fc.constantFrom("add", "add", "add", "take", "takeReady", "drop");
   const property = fc.property(fc.array(fc.tuple(kinds, anyJob), { minLength: 60 }), (steps) => {
     const queue = unscheduled();
@@ -49,7 +49,7 @@ test("FairQueue: any mix of operations matches a line of owners and a list of jo
   fc.assert(property, RUNS);
 });
 
-test("FairQueue: while jobs keep coming back, every owner has one turn in each cycle", () => {
+test("FairQueue: when jobs are always requeued, each owner is served once per cycle", () => {
   const property = fc.property(fc.array(anyJob, { minLength: 1 }), (jobs) => {
     const queue = unscheduled();
     for (const job of jobs) queue.add(job, job.owner);
@@ -64,7 +64,7 @@ test("FairQueue: while jobs keep coming back, every owner has one turn in each c
   fc.assert(property, RUNS);
 });
 
-test("FairQueue: an iteration has one round, which can schedule the next", () => {
+test("FairQueue: at most one round runs per event loop iteration, and a round can schedule the next", () => {
   const due: (() => void)[] = [];
   let rounds = 0;
   const queue: FairQueue<Job> = new FairQueue({ soon: (fn) => due.push(fn) }, () => {

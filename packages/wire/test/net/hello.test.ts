@@ -36,7 +36,7 @@ async function failureOf(address: string, options: Partial<DialOptions> = {}) {
   return error;
 }
 
-test("dial: nobody listens there: refused", async (t) => {
+test("dial: fails with `refused` if nothing listens at the address", async (t) => {
   const { server, address } = await rawServer(t, () => undefined);
   server.close();
   await once(server, "close");
@@ -45,23 +45,23 @@ test("dial: nobody listens there: refused", async (t) => {
   assert.equal(error.address, address);
 });
 
-test("dial: an address that cannot be read is unresolved", async () => {
+test("dial: fails with `unresolved` for a malformed address", async () => {
   assert.equal((await failureOf("n1")).kind, "unresolved");
 });
 
-test("dial: a side that takes the connection and says nothing: timeout", async (t) => {
+test("dial: fails with `timeout` if the server accepts the connection but sends no hello", async (t) => {
   const { address } = await rawServer(t, (socket) => socket.resume());
   const error = await failureOf(address, { connectTimeoutMs: 500, stack: steppedStack(5) });
   assert.equal(error.kind, "timeout");
   assert.match(error.message, /connected, but no hello within 500 ms/u);
 });
 
-test("dial: a side that closes without a hello: closed", async (t) => {
+test("dial: fails with `closed` if the server closes without a hello", async (t) => {
   const { address } = await rawServer(t, (socket) => socket.resume().end());
   assert.equal((await failureOf(address)).kind, "closed");
 });
 
-test("dial: rubbish instead of a hello: protocol", async (t) => {
+test("dial: fails with `protocol` if the server sends garbage instead of a hello", async (t) => {
   const answers = [
     Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n"),
     Buffer.from(encodeFrame({ type: "Status", requestId: 1 })),
@@ -74,7 +74,7 @@ test("dial: rubbish instead of a hello: protocol", async (t) => {
 });
 
 // Rules: 37
-test("dial: another node, cluster or version than asked for: protocol", async (t) => {
+test("dial: fails with `protocol` if the server has the wrong node id, cluster id or version", async (t) => {
   const server = await host(t, { accept: () => helloFrom("n1", { clusterId: "c1" }) });
   const wrongNode = await failureOf(server.address, { hello: helloFrom("t", { to: "n2" }) });
   assert.equal(wrongNode.kind, "protocol");
@@ -86,7 +86,7 @@ test("dial: another node, cluster or version than asked for: protocol", async (t
   assert.equal((await failureOf(other.address)).kind, "protocol");
 });
 
-test("dial: cancel gives up an attempt, and does nothing afterwards", async (t) => {
+test("dial: cancel aborts the attempt, and a second cancel does nothing", async (t) => {
   const { address } = await rawServer(t, (socket) => socket.resume());
   const hello = helloFrom("tester");
   const dialing = dial({ address, hello, connectTimeoutMs: GENEROUS_MS, handlers: new Recorder() });
@@ -113,7 +113,7 @@ test("listen: a refusal reaches the dialer with its code and remedy", async (t) 
   assert.equal(server.accepted.length, 0);
 });
 
-test("listen: another protocol version is refused without asking anybody", async (t) => {
+test("listen: a different protocol version is refused without calling accept", async (t) => {
   let asked = 0;
   const server = await host(t, {
     accept: () => {
@@ -127,7 +127,7 @@ test("listen: another protocol version is refused without asking anybody", async
   assert.equal(asked, 0);
 });
 
-test("listen: a first frame that is no hello is told so, then closed", async (t) => {
+test("listen: a first frame that is not a hello is refused with helloExpected", async (t) => {
   const server = await host(t);
   const firstFrames = [
     Buffer.from(encodeFrame({ type: "Status", requestId: 1 })),
@@ -170,7 +170,7 @@ test("listen: survives random bytes from many sockets", async (t) => {
   await connectTo(t, server.address);
 });
 
-test("listen: 1,000 sockets that send nothing cost little and are closed in time", async (t) => {
+test("listen: 1,000 silent sockets use little memory and are closed at the hello timeout", async (t) => {
   const time = new ManualTime();
   const server = await host(t, { connectionsMax: 1100, helloTimeoutMs: 1500, stack: time.stack });
   globalThis.gc?.();
@@ -196,7 +196,7 @@ test("listen: 1,000 sockets that send nothing cost little and are closed in time
   assert.equal(server.listener.connections.size, 1);
 });
 
-test("listen: the socket above the limit is told so, and a place that is freed is used", async (t) => {
+test("listen: a connection beyond the limit gets tooManyConnections until another connection closes", async (t) => {
   const server = await host(t, { connectionsMax: 2 });
   const first = await connectTo(t, server.address);
   await connectTo(t, server.address);
@@ -210,7 +210,7 @@ test("listen: the socket above the limit is told so, and a place that is freed i
   await connectTo(t, server.address);
 });
 
-test("dial: knows that the connection was taken, also when it has been given up", async (t) => {
+test("dial: isAccepted reports an accepted TCP connection even after the dial has timed out", async (t) => {
   const { address } = await rawServer(t, () => undefined);
   const dialing = dial({
     address,
@@ -224,7 +224,7 @@ test("dial: knows that the connection was taken, also when it has been given up"
   assert.equal(dialing.isAccepted(), true);
 });
 
-test("listen: a taken port is a ListenError", async (t) => {
+test("listen: a port that is in use causes a ListenError", async (t) => {
   const server = await host(t);
   const again = listen({
     host: "127.0.0.1",

@@ -83,7 +83,7 @@ const BAD: readonly (readonly [string, TlsMaterial, CertificateFailure, RegExp])
   ],
   ["a certificate with only a CN", await crafted("n1", null), "wrongIdentity", /exactly one/u],
   [
-    "a certificate whose URI hides a second one",
+    "a certificate with a second URI injected into its URI",
     await crafted("n1", "x://y, URI:quorate://c1/node/n1"),
     "wrongIdentity",
     /exactly one/u,
@@ -141,7 +141,7 @@ test("TLS: both sides learn the identity in the other's certificate", async (t) 
   assert.deepEqual(kinds, ["user", "admin", null]);
 });
 
-test("TLS: only a member's own certificate can send its peer hello", async (t) => {
+test("TLS: a peer hello is accepted only with that member's own certificate", async (t) => {
   const server = await secureHost(t);
   for (const material of [
     await userMaterial("n2"),
@@ -172,7 +172,7 @@ test("TLS: a user, the admin and another member cannot pose as the node that is 
   }
 });
 
-test("TLS: with an own CA, a CN names a user, and never a node", async (t) => {
+test("TLS: with an external CA, a certificate's CN identifies a user and never a node", async (t) => {
   const material = { ...N1, isExternal: true };
   const server = await secureHost(t, { material: () => material });
   const security = setupOf(await crafted("n2", null));
@@ -223,7 +223,7 @@ test("TLS: no session is resumed, so every connection's certificate is verified"
   assert.equal((await open(sessions.at(-1))).isSessionReused(), false);
 });
 
-test("TLS: new material serves the next connection, and open ones continue", async (t) => {
+test("TLS: a renewed certificate is used for new connections, and open connections continue", async (t) => {
   let material = N1;
   const server = await secureHost(t, { material: () => material });
   const { connection } = await connectTo(t, server.address, { security: setupOf(N2) });
@@ -235,7 +235,7 @@ test("TLS: new material serves the next connection, and open ones continue", asy
   await server.first().recorder.received(1);
 });
 
-test("TLS: plaintext is refused with a code that 0.1 knows, unless it is allowed", async (t) => {
+test("TLS: disallowed plaintext is refused with an error code that release 0.1 understands", async (t) => {
   let isAllowed = true;
   const server = await secureHost(t, { allowsPlaintext: () => isAllowed });
   const { connection } = await connectTo(t, server.address);
@@ -254,7 +254,7 @@ test("TLS: a dial falls back to a plaintext server only if that is allowed", asy
   assert.equal((await connectTo(t, server.address, { security })).connection.isEncrypted, false);
 });
 
-test("TLS: a fallback is abandoned if the server has got its key in between", async (t) => {
+test("TLS: a fallback to plaintext is abandoned if the server has enabled TLS in the meantime", async (t) => {
   const withKey = await secureHost(t, { allowsPlaintext: () => true });
   const { remoteHello } = (await connectTo(t, withKey.address)).connection;
   assert.deepEqual(remoteHello.capabilities, [TLS_CAPABILITY]);
@@ -271,13 +271,13 @@ test("TLS: a closed port is `refused`, which is how followers detect a dead lead
   assert.equal((await failureOf(t, server.address, { security: setupOf(N2) })).kind, "refused");
 });
 
-test("TLS: a key that does not fit its certificate fails the dial, and throws nothing", async (t) => {
+test("TLS: a key that does not match its certificate fails the dial with a ConnectionError", async (t) => {
   const server = await secureHost(t);
   const error = await failureOf(t, server.address, { security: setupOf({ ...N2, key: N1.key }) });
   assert.match(error.message, /certificate or key cannot be used/u);
 });
 
-test("TLS: the frames of one turn share a record", async (t) => {
+test("TLS: frames sent in one event loop iteration share a TLS record", async (t) => {
   const server = await secureHost(t);
   const sent: Buffer[] = [];
   const proxy = await rawServer(t, (socket) => {

@@ -35,7 +35,7 @@ class Scene {
   }
 }
 
-test("KeepAlive: a side that talks and never reads is overdue, but not one that reads slowly", () => {
+test("KeepAlive: a peer that sends but never reads times out, but a slow reader does not", () => {
   const scene = new Scene();
   scene.isBlocked = true;
   let heardCount = 0;
@@ -51,7 +51,7 @@ test("KeepAlive: a side that talks and never reads is overdue, but not one that 
   assert.ok(scene.keepAlive.silentMs < 1000);
 });
 
-test("KeepAlive: what the other side reads is a sign of life, and a backlog that went is none", () => {
+test("KeepAlive: a peer that reads counts as alive, and a cleared backlog does not count towards a later timeout", () => {
   const scene = new Scene();
   scene.isBlocked = true;
   scene.pass(3000, () => scene.keepAlive.drained());
@@ -62,7 +62,7 @@ test("KeepAlive: what the other side reads is a sign of life, and a backlog that
   assert.equal(scene.overdueCount, 0);
 });
 
-test("KeepAlive: time in which this process stood still counts against nobody", () => {
+test("KeepAlive: a stall of the local process does not count towards the peer's timeout", () => {
   const scene = new Scene();
   scene.isBlocked = true;
   scene.time.pass(500);
@@ -73,7 +73,7 @@ test("KeepAlive: time in which this process stood still counts against nobody", 
   assert.ok(scene.overdueCount > 0);
 });
 
-test("KeepAlive: a Pong that waited out a cut is not reported, and a new Ping follows at once", () => {
+test("KeepAlive: a Pong delayed by an outage does not update the round-trip time, and triggers a new Ping", () => {
   const scene = new Scene();
   assert.equal(scene.replyAfter(0), 0);
   assert.equal(scene.replyAfter(3000), 0);
@@ -81,7 +81,7 @@ test("KeepAlive: a Pong that waited out a cut is not reported, and a new Ping fo
   assert.equal(scene.replyAfter(50), 50);
 });
 
-test("KeepAlive: a link that has become slow is reported by the second measurement", () => {
+test("KeepAlive: a much higher round-trip time is reported only after a second measurement", () => {
   const scene = new Scene();
   assert.equal(scene.replyAfter(0), 0);
   assert.equal(scene.replyAfter(500), 0);

@@ -6,7 +6,7 @@ import { looseSocket } from "./loose-socket.ts";
 
 const FRAME = encodeFrame({ type: "Ping", nonce: 1 });
 
-test("FramedSocket: a frame leaves at once while the sides take turns, and waits again once it had company", () => {
+test("FramedSocket: frames are sent at once in strict request-reply traffic, and batched again after a burst", () => {
   const { socket, stream } = looseSocket(systemStack);
   const waitingOf = (answers: number): number => {
     stream.emit("data", FRAME);
@@ -21,7 +21,7 @@ test("FramedSocket: a frame leaves at once while the sides take turns, and waits
   assert.equal(waitingOf(3), 3);
 });
 
-test("FramedSocket: of many frames in one turn, every 64 leave without waiting for its end", () => {
+test("FramedSocket: flushes after every 64 frames without waiting for the end of the event loop iteration", () => {
   const { socket } = looseSocket(systemStack);
   const waitingAfter = (frames: number): number => {
     for (let left = frames; left > 0; left -= 1) socket.write(FRAME);

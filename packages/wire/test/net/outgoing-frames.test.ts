@@ -5,7 +5,7 @@ import fc from "fast-check";
 
 import { OutgoingFrames } from "../../src/net/flow/outgoing-frames.ts";
 
-test("OutgoingFrames: joins neighbouring small frames, leaves large ones, keeps the order", () => {
+test("OutgoingFrames: coalesces adjacent small frames in order, without copying large frames", () => {
   const outgoing = new OutgoingFrames();
   const large = new Uint8Array(2000).fill(7);
   for (const frame of [Uint8Array.of(1), Uint8Array.of(2), large, Uint8Array.of(3)]) {
@@ -24,7 +24,7 @@ test("OutgoingFrames: joins neighbouring small frames, leaves large ones, keeps 
   assert.deepEqual(outgoing.take(), []);
 });
 
-test("OutgoingFrames: gives the same bytes in pieces of any size, while more are added", () => {
+test("OutgoingFrames: take returns the added bytes in order, for any interleaving and size limit", () => {
   const step = fc.record({
     frameBytes: fc.nat(5000),
     takenBytes: fc.integer({ min: 1, max: 4000 }),
@@ -50,7 +50,7 @@ test("OutgoingFrames: gives the same bytes in pieces of any size, while more are
   );
 });
 
-test("OutgoingFrames: frames that lie one behind the other leave as one view, without what lies between others", () => {
+test("OutgoingFrames: frames that are contiguous in memory become one view, and bytes in gaps are not sent", () => {
   const block = Uint8Array.from({ length: 10 }, (_, at) => at);
   const outgoing = new OutgoingFrames();
   outgoing.add(block, 1, 3);

@@ -27,7 +27,7 @@ test("TLS: carries hellos and messages", async (t) => {
   assert.deepEqual(await server.first().recorder.received(1), [{ type: "Status", requestId: 5 }]);
 });
 
-test("TLS: a wrong key and a plain dialer are errors on both sides, and nothing more", async (t) => {
+test("TLS: a wrong pre-shared key or a plaintext dial fails cleanly on both sides", async (t) => {
   const server = await host(t, {
     tls: sharedKey(randomBytes(32)).server,
     helloTimeoutMs: 300,

@@ -67,7 +67,7 @@ test("unauthenticated: one deadline covers the first byte, TLS and the hello", a
   );
 });
 
-test("unauthenticated: at an address's limit the oldest silent socket goes, and a member at that address gets in", async (t) => {
+test("unauthenticated: at the per-address limit, the oldest silent socket is closed so that a member can connect", async (t) => {
   const limits = { totalMax: 100, perAddressMax: 4 };
   const server = await secureHost(t, { limits, isMemberHost }, { connectionsMax: 100 });
   const sockets = await occupy(t, server, 10);
@@ -80,7 +80,7 @@ test("unauthenticated: at an address's limit the oldest silent socket goes, and 
 });
 
 test(
-  "unauthenticated: strangers share one limit, and their stalled handshakes do not delay a member",
+  "unauthenticated: non-member hosts share one socket limit, and their stalled handshakes do not delay a member",
   MANY_ADDRESSES,
   async (t) => {
     const limits = { totalMax: 64, perAddressMax: 32 };
@@ -113,7 +113,7 @@ test("unauthenticated: a port that is full of clients and silent sockets admits 
   await connectTo(t, server.address, AS_MEMBER);
 });
 
-test("unauthenticated: a client counts until it has logged in, and then stays", async (t) => {
+test("unauthenticated: a client counts towards the socket limit and can be evicted only until it logs in", async (t) => {
   const time = new ManualTime();
   const loggedIn = new Set<Connection>();
   const limits = { totalMax: 100, perAddressMax: 2 };
@@ -135,7 +135,7 @@ test("unauthenticated: a client counts until it has logged in, and then stays", 
   assert.equal(user.connection.isOpen, true);
 });
 
-test("unauthenticated: a login that is being checked gives way only to another host, and last", () => {
+test("unauthenticated: a socket with a login in progress is evicted last, and only for another host", () => {
   const time = new ManualTime();
   const sockets = new UnauthenticatedSockets({
     limits: { totalMax: 3, perAddressMax: 2 },
@@ -200,7 +200,7 @@ function handDriven(): {
   };
 }
 
-test("handshakes: two start in a turn, a member's first, and addresses take turns", () => {
+test("TLS handshakes: two start per event loop iteration, members first, then round-robin by address", () => {
   const queue = handDriven();
   queue.add("a", 100);
   queue.add("b", 1);
@@ -215,7 +215,7 @@ test("handshakes: two start in a turn, a member's first, and addresses take turn
   );
 });
 
-test("handshakes: 16 run per address and 48 for all strangers, which leaves members their own", () => {
+test("TLS handshakes: at most 16 run per address and 48 for all non-members, so members can still connect", () => {
   const queue = handDriven();
   const drain = (): string[] => Array.from({ length: 100 }, () => queue.turn()).flat();
   queue.add("a", 100);

@@ -50,7 +50,7 @@ function framesInArenas(count: number): Uint8Array[] {
 }
 
 for (const count of [10, 100, 20_000]) {
-  test(`FramedSocket: ${count} unread small frames retain no arenas, and wait as few writes`, () => {
+  test(`FramedSocket: ${count} queued small frames are copied out of their buffers and sent in few writes`, () => {
     const { socket, readAll } = stalledSocket();
     const frames = framesInArenas(count);
     const expected = Buffer.concat(frames);
@@ -69,7 +69,7 @@ for (const count of [10, 100, 20_000]) {
   });
 }
 
-test("Pacer: small frames in the backlog retain no arenas", () => {
+test("Pacer: small frames in the backlog are copied, so they do not retain their source buffers", () => {
   const sent: Uint8Array[] = [];
   const pacer = new Pacer(new ManualTime().stack, {
     write: (bytes, start, end) => void sent.push(bytes.subarray(start, end)),

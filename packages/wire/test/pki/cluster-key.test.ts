@@ -80,7 +80,7 @@ test("cluster key: printing a parsed key does not show the private key", () => {
   assert.doesNotMatch(JSON.stringify(rotated) + inspect(rotated), /PRIVATE/u);
 });
 
-test("issuing: a certificate has one identity, its hosts, and the times and serial of its record", async () => {
+test("issuing: a node certificate has the requested identity, hosts and validity, and matches its record", async () => {
   const period = { validFromMs: TODAY_MS - 2 * DAY_MS, expiresAtMs: TODAY_MS - DAY_MS };
   const hosts = ["db.example", "10.0.0.1", "fe80::1", "::ffff:10.0.0.1"];
   const node = await pki.issueNodeCertificate(rotated, { name: "n1", hosts, ...period });
@@ -113,7 +113,7 @@ test("issuing: a name cannot smuggle in another identity", async () => {
   await assert.rejects(pki.createClusterKey("prod/user"), RangeError);
 });
 
-test("secret file: only its owner can read it, create never overwrites, and replace keeps a link", (t) => {
+test("secret file: has mode 0600, create never overwrites, and replace writes through a symlink", (t) => {
   const folder = fs.mkdtempSync(join(tmpdir(), "quorate-test-"));
   t.after(() => fs.rmSync(folder, { recursive: true }));
   const [file, link] = [join(folder, "file"), join(folder, "link")];

@@ -44,7 +44,7 @@ for (const [held, key] of Object.entries(keys)) {
     // Nothing connects the key before a rotation with the key after it.
     const isAccepted = [held, trusted].includes("both") || held === trusted;
     const verdict = isAccepted ? "accepts" : "refuses";
-    test(`rotation: trust in ${trusted} ${verdict} the nodes, users and admin of ${held}`, async () => {
+    test(`key rotation: a peer that trusts "${trusted}" ${verdict} certificates issued by "${held}"`, async () => {
       const node = await pki.issueNodeCertificate(key, { name: "n1" });
       const user = await pki.issueUserCertificate(key, { name: "shop" });
       const reasons = [
@@ -63,7 +63,7 @@ for (const [held, key] of Object.entries(keys)) {
   }
 }
 
-test("rotation: other TLS programs can use the file itself as certificate, key and CA", async () => {
+test("key rotation: other TLS programs can use the cluster key file as certificate, key and CA", async () => {
   for (const key of Object.values(keys)) {
     const text = pki.serializeClusterKey(key);
     assert.equal(await refusal(both.ca, { cert: text, key: text }, "client"), null);
@@ -72,7 +72,7 @@ test("rotation: other TLS programs can use the file itself as certificate, key a
   }
 });
 
-test("rotation: after retire, the old CA cannot get back in through the chain that it presents", async () => {
+test("key rotation: a retired CA's certificates are refused, whatever chain they present", async () => {
   const user = await pki.issueUserCertificate(old, { name: "shop" });
   const chains = [both.chain, old.cert, both.chain + both.ca.join("")];
   for (const chain of chains) {
@@ -86,7 +86,7 @@ test("rotation: after retire, the old CA cannot get back in through the chain th
   assert.notEqual(await refusal(keys.new.ca, { cert, key }, "client"), null);
 });
 
-test("certificates: neither a user nor a node can sign another", async () => {
+test("certificates: a certificate signed with a user's or a node's key is refused", async () => {
   const issuers = [
     await pki.issueUserCertificate(old, { name: "shop" }),
     await pki.issueNodeCertificate(old, { name: "n1" }),
@@ -99,7 +99,7 @@ test("certificates: neither a user nor a node can sign another", async () => {
   }
 });
 
-test("certificates: a user's cannot serve, and an expired one is refused", async () => {
+test("certificates: a user certificate is refused for a server, and an expired certificate is refused", async () => {
   const user = await pki.issueUserCertificate(old, { name: "shop" });
   assert.equal(await refusal(old.ca, user, "server"), "INVALID_PURPOSE");
   const expiresAtMs = TODAY_MS - DAY_MS;
@@ -107,7 +107,7 @@ test("certificates: a user's cannot serve, and an expired one is refused", async
   assert.equal(await refusal(old.ca, expired, "client"), "CERT_HAS_EXPIRED");
 });
 
-test("certificates: another key of the same cluster id is refused", async () => {
+test("certificates: a certificate from a different cluster key with the same cluster id is refused", async () => {
   const other = await pki.createClusterKey("prod");
   assert.notEqual(await refusal(both.ca, other, "client"), null);
   const node = await pki.issueNodeCertificate(other, { name: "n1" });

@@ -6,19 +6,19 @@ function throws(random: SeededRandom, count: number): number[] {
   return Array.from({ length: count }, () => random.below(1000));
 }
 
-test("SeededRandom: equal origins give equal throws, others do not", () => {
+test("SeededRandom: the same seed gives the same numbers, and a different seed does not", () => {
   assert.deepEqual(throws(new SeededRandom("a"), 50), throws(new SeededRandom("a"), 50));
   assert.notDeepEqual(throws(new SeededRandom("a"), 50), throws(new SeededRandom("b"), 50));
 });
 
-test("SeededRandom: a fork does not depend on how often its parent was thrown", () => {
+test("SeededRandom: a fork does not depend on how many numbers its parent has drawn", () => {
   const [thrown, fresh] = [new SeededRandom("a"), new SeededRandom("a")];
   throws(thrown, 7);
   assert.deepEqual(throws(thrown.fork("disk"), 50), throws(fresh.fork("disk"), 50));
   assert.notDeepEqual(throws(fresh.fork("disk"), 50), throws(fresh.fork("net"), 50));
 });
 
-test("SeededRandom: below is even and stays in its range, up to 2^48", () => {
+test("SeededRandom: below() is uniform and stays in range, for bounds up to 2^48", () => {
   const random = new SeededRandom("even");
   const counts = Array.from({ length: 6 }, () => 0);
   for (let thrown = 0; thrown < 60_000; thrown++) {
@@ -33,7 +33,7 @@ test("SeededRandom: below is even and stays in its range, up to 2^48", () => {
   assert.equal(random.below(1), 0);
 });
 
-test("SeededRandom: chance, between, exponential, pick and shuffle keep their promises", () => {
+test("SeededRandom: chance, between, exponential, pick and shuffle have the expected ranges and means", () => {
   const random = new SeededRandom("promises");
   let hits = 0;
   let sum = 0;

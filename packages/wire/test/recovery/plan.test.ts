@@ -63,11 +63,11 @@ function choice(...nodes: ReachedNode[]): unknown[] {
   return [source.log.id, ...survivors.map(({ divergentEntries }) => divergentEntries)];
 }
 
-test("recovery plan: the longer log of one term is kept, even if it knows of fewer commits", () => {
+test("recovery plan: with equal last terms the longer log is chosen, even if its commitIndex is lower", () => {
   assert.deepEqual(choice(node("n1", [1, 1, 1], 3), node("n2", [1, 1, 1, 1], 1)), ["n2", 0, 0]);
 });
 
-test("recovery plan: a later term beats a longer log, whose tail is reported unless it cannot have been committed", () => {
+test("recovery plan: a later term wins over a longer log, and dropped entries that may be committed are reported", () => {
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 1)), ["n2", 2, 0]);
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 3)), ["n2", 0, 0]);
 });
@@ -81,7 +81,7 @@ test("recovery plan: entries that the best log has compacted do not count as dro
   assert.deepEqual(choice(node("n1", [1, 1, 1], 1), compacted), ["n2", 0, 0]);
 });
 
-test("recovery plan: it is refused while a quorum answers, in both halves of a change", () => {
+test("recovery plan: recovery is refused while a quorum is reachable, counting both halves of a joint configuration", () => {
   const [n1, n2, n3] = [node("n1", [1], 1), node("n2", [1], 1), node("n3", [1], 1)];
   assert.equal(refusal(n1, n2), "none");
   assert.equal(refusal(n1, n2, n3), "quorum");
@@ -93,7 +93,7 @@ test("recovery plan: it is refused while a quorum answers, in both halves of a c
   assert.equal(refusal(node("n1", [1, 1], 1, joint), n3, node("n4", [1], 1)), "quorum");
 });
 
-test("recovery plan: it is refused if a member is only hidden from the command, or lineages are mixed", () => {
+test("recovery plan: recovery is refused if a live member is not directly reachable or the nodes' origins differ", () => {
   const n1 = node("n1", [1], 1);
   assert.equal(refusal({ ...n1, connected: ["n4"] }), "hidden");
   assert.equal(refusal({ ...n1, via: "balancer:1" }), "hidden");
@@ -102,7 +102,7 @@ test("recovery plan: it is refused if a member is only hidden from the command, 
   assert.equal(refusal(), "unreachable");
 });
 
-test("recovery plan: removed nodes and those of a replaced lineage are no survivors", () => {
+test("recovery plan: removed nodes and nodes from before an earlier recovery do not count as survivors", () => {
   const { plan, ignored } = planned(
     node("n1", [1], 1, { origin: "new", replaces: ["old"] }),
     node("n2", [1, 2, 3], 3),
@@ -111,7 +111,7 @@ test("recovery plan: removed nodes and those of a replaced lineage are no surviv
   assert.deepEqual([plan.lost, ignored], [VOTERS.slice(1), ["n2", "n3"]]);
 });
 
-test("recovery plan: its id changes with a log, a disk or a survivor, but not with a seal or a commit", () => {
+test("recovery plan: the plan id depends on the survivors, their logs and disks, but not on sealing or commitIndex", () => {
   const idOf = (...nodes: ReachedNode[]): string => planned(...nodes).plan.id;
   const id = idOf(node("n1", [1, 1], 1));
   assert.equal(idOf({ ...node("n1", [1, 1], 2), phase: "sealed" }), id);
@@ -124,7 +124,7 @@ test("recovery plan: its id changes with a log, a disk or a survivor, but not wi
   assert.equal(new Set([id, ...others]).size, 5);
 });
 
-test("recovery plan: excluded nodes make no quorum, and must be stopped unless they are all that is left", () => {
+test("recovery plan: excluded nodes do not count towards a quorum, and must be stopped if other nodes survive", () => {
   const copies = ["n2", "n3"].map((id) => ({ ...node(id, [1], 1), isExcluded: true as const }));
   const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], silent: new Map() });
   assert.ok(outcome instanceof RecoveryError);
@@ -132,13 +132,13 @@ test("recovery plan: excluded nodes make no quorum, and must be stopped unless t
   assert.deepEqual(planned(...copies).plan.lost, ["n1", "n4", "n5"]);
 });
 
-test("recovery plan: there is no new one while sealed survivors follow a founder", () => {
+test("recovery plan: a new plan is refused while an earlier recovery is unfinished", () => {
   const [n1, n2] = [node("n1", [1], 1), node("n2", [1], 1)];
   const { plan } = planned(n1, n2);
   assert.equal(refusal({ ...n1, plan }, { ...n2, plan, phase: "sealed" }), "unfinished");
 });
 
-test("recovery plan: a node that refuses the caller is not lost, but one that stops may be", () => {
+test("recovery plan: a node that denies access aborts planning, but a stopping node may count as lost", () => {
   const refused = new ConnectionError("helloRefused", "n1:1", { message: "bad certificate" });
   assert.throws(() => passingFailure("n1:1", refused), { code: "denied" });
   const reply = {

@@ -14,7 +14,7 @@ import {
 } from "@quorate/wire/text";
 import fc from "fast-check";
 
-test("byte text: gives back any bytes, so that no two become one", () => {
+test("textOfBytes: any bytes survive a round trip through text", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       assert.deepEqual(Buffer.from(bytesOfText(textOfBytes(bytes)) ?? []), Buffer.from(bytes));
@@ -28,7 +28,7 @@ test("byte text: gives back any bytes, so that no two become one", () => {
   assert.equal(bytesOfText("\ud800"), null);
 });
 
-test("visible text: nothing in it reaches the terminal as a control", () => {
+test("visibleText: escapes control characters so that a terminal does not interpret them", () => {
   for (const [text, shown] of [
     ["käse 🧀 👩‍🔬 a\\b", "käse 🧀 👩‍🔬 a\\b"],
     ["\u001b[2Ja\u0007\u007f\u009b31m\0", "\\x1b[2Ja\\x07\\x7f\\x9b31m\\x00"],
@@ -43,7 +43,7 @@ test("visible text: nothing in it reaches the terminal as a control", () => {
   assert.equal(visibleLines("a\r\n\tb\rc\u001b"), "a\r\n\tb\\rc\\x1b");
 });
 
-test("whole numbers: as people type them, to 2^53 - 1; what may mean two is none", () => {
+test("parseWholeNumber: accepts common notations up to 2^53 - 1, and refuses ambiguous input such as 1,000", () => {
   for (const [text, value] of [
     ["0", 0],
     ["1000000000", 1_000_000_000],
@@ -72,7 +72,7 @@ test("whole numbers: as people type them, to 2^53 - 1; what may mean two is none
   }
 });
 
-test("files: are read in the encoding that their byte-order mark names, else as UTF-8", () => {
+test("decodeFile: uses the encoding of the byte-order mark, and UTF-8 by default", () => {
   const utf16be = Buffer.from("\ufeffkäse", "utf16le").swap16();
   for (const bytes of [
     Buffer.from("käse"),
@@ -95,7 +95,7 @@ async function linesOf(bytes: Uint8Array, size: number): Promise<string[]> {
   return lines;
 }
 
-test("lines: are the same however the file is cut and encoded, and end where JSON cannot go on", async () => {
+test("decodeLines: splits only at CR and LF, with the same result for any chunking and encoding", async () => {
   const expected = ["käse", "", '{"a":"\u2028\u0085\v"}', "", "b", "🧀"];
   const text = `${expected.slice(0, 3).join("\r\n")}\n\nb\r🧀`;
   for (const size of [1, 2, 3, 7, 100]) {

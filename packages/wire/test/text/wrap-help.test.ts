@@ -29,7 +29,7 @@ test("a wrapped command is not broken inside single quotes", () => {
   assert.equal(wrapHelp(`${start} 'cat > a.json'`), `${start} \\\n    'cat > a.json'`);
 });
 
-test("a description goes below an example, but stays beside an option", () => {
+test("wrapHelp puts a description below an example, but beside an option", () => {
   const options = "Options:\n  -a   all\n\n";
   assert.equal(
     wrapHelp(`${options}Examples:\n  quorate ls   every key`),

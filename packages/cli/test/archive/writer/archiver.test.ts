@@ -27,7 +27,7 @@ function folders(world: ArchiveWorld): string[] {
   return [...new Set(world.names(/./u).map((name) => name.split("/")[1] ?? ""))].toSorted();
 }
 
-test("archiver: a write is archived within two seconds, in at most a segment a second", async () => {
+test("archiver: archives a write within two seconds, and writes at most one segment per second", async () => {
   const [world] = await running();
   for (let round = 0; round < 100; round++) {
     await world.write(130, 130);
@@ -42,7 +42,7 @@ test("archiver: a write is archived within two seconds, in at most a segment a s
   assert.equal(world.names(/\.snap$/u).length, 1);
 });
 
-test("archiver: the lag is small while idle, and grows without the cluster or the target", async () => {
+test("archiver: the lag stays low while idle, and grows while the cluster or the archive storage is down", async () => {
   const [world, archiver] = await running();
   await world.clock.pass(60_000);
   assert.ok(archiver.lagMs < 6000);
@@ -64,7 +64,7 @@ test("archiver: the lag is small while idle, and grows without the cluster or th
   }
 });
 
-test("archiver: follows the log during a slow full backup, and lags until that is stored", async () => {
+test("archiver: keeps reading the log during a slow full backup, and reports lag until the backup is stored", async () => {
   const [world, archiver] = await running();
   world.backupMs = 20_000;
   archiver.pause(1000);
@@ -84,7 +84,7 @@ test("archiver: follows the log during a slow full backup, and lags until that i
   assert.equal(world.names(/\.snap$/u).length, 2);
 });
 
-test("archiver: holds a bounded amount while the target is down, and then loses nothing", async () => {
+test("archiver: buffers a bounded amount while the archive storage is down, and catches up without loss", async () => {
   const [world, archiver] = await running();
   world.isTargetUp = false;
   await world.write(7000, 100, MIB);
@@ -95,7 +95,7 @@ test("archiver: holds a bounded amount while the target is down, and then loses 
   assert.match(archiver.lines.join("\n"), /because there are many changes/u);
 });
 
-test("archiver: after a kill at any write to the target, the next one continues without a gap", async () => {
+test("archiver: when killed after any write to the archive, continues without a gap after a restart", async () => {
   for (let changes = 1; changes <= 12; changes++) {
     const world = new ArchiveWorld(changes);
     let left = changes;
@@ -112,7 +112,7 @@ test("archiver: after a kill at any write to the target, the next one continues 
   }
 });
 
-test("archiver: a second one is refused, also if both start together", async () => {
+test("archiver: a second archiver on the same archive is refused, even if both start together", async () => {
   const world = new ArchiveWorld("two");
   const archivers = [world.start("a"), world.start("b")];
   await world.write(8000);
@@ -126,7 +126,7 @@ test("archiver: a second one is refused, also if both start together", async () 
   await assertCatchesUp(world);
 });
 
-test("archiver: another host takes over after 15 s of silence, and the old one ends when it wakes", async () => {
+test("archiver: another host takes over after 15 s of silence, and the paused archiver exits on resuming", async () => {
   const [world, old] = await running();
   old.pause(25_000);
   const next = world.start("b");
@@ -140,7 +140,7 @@ test("archiver: another host takes over after 15 s of silence, and the old one e
   assert.deepEqual([segments, next.error], [[], null]);
 });
 
-test("archiver: a stop writes what was read, and lets another host take over at once", async () => {
+test("archiver: a clean stop flushes buffered entries, and lets another host take over at once", async () => {
   const [world, old] = await running();
   world.isTargetUp = false;
   await world.write(1000);
@@ -154,7 +154,7 @@ test("archiver: a stop writes what was read, and lets another host take over at 
   await assertCatchesUp(world);
 });
 
-test("archiver: a restore and a revert of all disks each begin a lineage, also while it is down", async () => {
+test("archiver: starts a new archive folder after a cluster restore or a rollback of all disks", async () => {
   const [world, archiver] = await running();
   world.cluster.restore();
   await world.write(3000);
@@ -170,7 +170,7 @@ test("archiver: a restore and a revert of all disks each begin a lineage, also w
   assert.deepEqual(folders(world), ["o0", "o1", "o1.1"]);
 });
 
-test("archiver: a full backup from after a revert does not enter the old lineage", async () => {
+test("archiver: a full backup taken after a rollback of all disks is not stored in the old archive folder", async () => {
   for (let seed = 1; seed <= sampled(8); seed++) {
     const [world, old] = await running();
     const { cluster } = world;
@@ -189,7 +189,7 @@ test("archiver: a full backup from after a revert does not enter the old lineage
   }
 });
 
-test("archiver: repairs the end of an archive whose objects were deleted or damaged", async () => {
+test("archiver: makes the latest state restorable again after archive objects were deleted or damaged", async () => {
   for (const harm of ["last segment", "middle segment", "full backup", "damage", "claim"]) {
     const [world, archiver] = await running();
     await world.write(3000);
@@ -209,7 +209,7 @@ test("archiver: repairs the end of an archive whose objects were deleted or dama
   }
 });
 
-test("archiver: retention deletes old parts and replaced lineages, and nothing else", async () => {
+test("archiver: retention deletes only old backups, old segments and the archives of replaced clusters", async () => {
   const [world] = await running(20_000);
   world.objects.set("c/unrelated/head", Buffer.alloc(0));
   world.cluster.restore();
@@ -236,7 +236,7 @@ test("archiver: every write within the retention stays restorable while older on
   }
 });
 
-test("archiver: retention keeps a replaced lineage for as long as its cluster is archived", async () => {
+test("archiver: after a restore, retention keeps the original cluster's archive while it is still updated", async () => {
   const [world] = await running(20_000);
   const { header } = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail());
   world.cluster.restore();
@@ -275,7 +275,7 @@ test("archiver: refuses a cluster that embeds an application", async () => {
   assert.equal(world.objects.size, 0);
 });
 
-test("archiver: retention needs no further writes", async () => {
+test("archiver: retention deletes expired objects even when the cluster is idle", async () => {
   const [world] = await running(20_000);
   await world.clock.pass(60_000);
   assert.equal(world.names(/\.(?:snap|seg)$/u).length, 1);
@@ -283,7 +283,7 @@ test("archiver: retention needs no further writes", async () => {
   await assertCatchesUp(world);
 });
 
-test("archiver: a backup from a node with a wrong clock is not taken for an old one", async () => {
+test("archiver: a fresh backup from a node whose clock is behind is not treated as old", async () => {
   const world = new ArchiveWorld("slow follower");
   world.cluster.followerErrorMs = -YEAR_MS;
   world.start();

@@ -27,7 +27,7 @@ async function sourceOf(t: TestContext, next: () => Partial<ReadEntriesReply> | 
   return clusterSource(client, GENEROUS_MS);
 }
 
-test("cluster source: compacted entries are read from another member of the same lineage", async (t) => {
+test("archive source: entries that one node has compacted are read from another member of the same cluster", async (t) => {
   let replies: (Partial<ReadEntriesReply> | null)[] = [];
   const source = await sourceOf(t, () => replies.shift() ?? null);
   // The source gives up on a member after a second, which a busy machine may need.
@@ -44,7 +44,7 @@ test("cluster source: compacted entries are read from another member of the same
   });
 });
 
-test("cluster source: a failed search for the leader is not repeated at once", async (t) => {
+test("archive source: a failed search for the leader is not repeated at once", async (t) => {
   let isFirst = true;
   let hasLeader = false;
   const source = await sourceOf(t, () => {
@@ -58,7 +58,7 @@ test("cluster source: a failed search for the leader is not repeated at once", a
   assert.equal((await source.read(null, t.signal)).summary?.isLeader, false);
 });
 
-test("cluster source: a backup that the cluster refuses is not blamed on the temporary folder", async (t) => {
+test("archive source: a refused backup is reported as a request error, not as a temporary folder error", async (t) => {
   const source = await sourceOf(t, () => null);
   await assert.rejects(
     source.withBackup(t.signal, () => assert.fail()),

@@ -51,7 +51,7 @@ function checkLag(world: ArchiveWorld): void {
 }
 
 for (let seed = 1; seed <= scaled(sampled(12), 400); seed++) {
-  test(`archiver: keeps lineages apart and whole under faults, and recovers (seed ${seed})`, async () => {
+  test(`archiver: never mixes diverged logs under random faults, and catches up afterwards (seed ${seed})`, async () => {
     const world = new ArchiveWorld(seed, RETENTION_MS);
     const { random, cluster, archivers } = world;
     const faults = faultsOf(world).filter(() => random.chance(0.7));

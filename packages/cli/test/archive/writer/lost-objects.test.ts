@@ -40,7 +40,7 @@ test("archiver: after a restart, a damaged segment leads to a full backup", asyn
   await assertRecovers(world, world.start());
 });
 
-test("archiver: notices at its next heartbeat that the target was emptied or reverted", async () => {
+test("archiver: detects at its next heartbeat that the archive storage was emptied or rolled back", async () => {
   for (const isEmptied of [true, false]) {
     const [world, archiver] = await running();
     const before = isEmptied ? [] : [...world.objects].filter(([name]) => !name.endsWith("/head"));
@@ -53,7 +53,7 @@ test("archiver: notices at its next heartbeat that the target was emptied or rev
   }
 });
 
-test("archiver: after a failure of the target, reports no revision that it cannot restore", async () => {
+test("archiver: after a storage outage, reports a new revision only once the revision is restorable", async () => {
   const [world, archiver] = await running();
   const { revision } = archiver.progress;
   world.isTargetUp = false;
@@ -68,7 +68,7 @@ test("archiver: after a failure of the target, reports no revision that it canno
   await assertRecovers(world, archiver);
 });
 
-test("archiver: retention deletes nothing on the strength of a damaged full backup", async () => {
+test("archiver: retention keeps an old full backup while the only replacement is damaged", async () => {
   const [world] = await running(20_000);
   while (world.names(FULLS).length < 2) await world.write(500, 500);
   const [oldest = "", damaged = ""] = world.names(FULLS);
@@ -79,7 +79,7 @@ test("archiver: retention deletes nothing on the strength of a damaged full back
   assert.ok(!world.objects.has(oldest) && !world.objects.has(damaged));
 });
 
-test("archiver: keeps a replaced lineage until its successor has an intact full backup", async () => {
+test("archiver: keeps the pre-restore archive until the restored cluster has an intact full backup", async () => {
   const [world] = await running(20_000);
   world.cluster.restore();
   await world.clock.pass(5000);
@@ -91,7 +91,7 @@ test("archiver: keeps a replaced lineage until its successor has an intact full 
   assert.ok(world.isCurrent, world.story);
 });
 
-test("archiver: on a full disk, a restart with a shorter retention makes room", async () => {
+test("archiver: on a full disk, a restart with a shorter retention frees space", async () => {
   const [world, old] = await running(30_000);
   await world.write(40_000, 500);
   old.isKilled = true;
@@ -102,7 +102,7 @@ test("archiver: on a full disk, a restart with a shorter retention makes room", 
   await assertRecovers(world, world.start());
 });
 
-test("archiver: after a gap, retention makes room for the full backup, and keeps the last state", async () => {
+test("archiver: after a log gap, retention frees space for a backup but keeps the last restorable state", async () => {
   const [world, old] = await running(30_000);
   await world.write(40_000, 500);
   old.isKilled = true;
@@ -120,7 +120,7 @@ test("archiver: after a gap, retention makes room for the full backup, and keeps
   await assertRecovers(world, archiver);
 });
 
-test("archiver: retention keeps the intact one of two full backups at one index", async () => {
+test("archiver: if two full backups share an index, retention keeps the intact backup", async () => {
   for (const at of [0, 1]) {
     for (const twinMs of [-1, 1]) {
       const [world] = await running(20_000);
@@ -138,7 +138,7 @@ test("archiver: retention keeps the intact one of two full backups at one index"
   }
 });
 
-test("archiver: takes another full backup if the local file of one is gone", async () => {
+test("archiver: retakes a full backup whose local file disappears before the upload", async () => {
   const world = new ArchiveWorld("scratch");
   const archiver = world.start();
   while (!world.story.includes("taking a full backup")) await world.clock.pass(20);
@@ -149,7 +149,7 @@ test("archiver: takes another full backup if the local file of one is gone", asy
   await assertRecovers(world, archiver);
 });
 
-test("archiver: the lag is high after a restart without the cluster or the target", async () => {
+test("archiver: reports high lag after a restart while the cluster or the archive storage is down", async () => {
   for (const isClusterUp of [true, false]) {
     const [world, old] = await running();
     old.isKilled = true;
@@ -163,14 +163,14 @@ test("archiver: the lag is high after a restart without the cluster or the targe
   }
 });
 
-test("archiver: stops if another has moved on to a later fork", async () => {
+test("archiver: stops if another archiver is writing to a newer fork of the archive", async () => {
   const [world, archiver] = await running(20_000);
   world.objects.set("c/o0.1/writer/0000000000000001", Buffer.of());
   await world.clock.pass(5000);
   assert.match(String(archiver.error), /another archiver is writing to target\/c\/o0\.1/u);
 });
 
-test("archiver: a failed read while it resumes is not mistaken for damage", async (t) => {
+test("archiver: a read error at startup is retried and not reported as damage", async (t) => {
   const [world, old] = await running();
   old.isKilled = true;
   for (const name of world.names(SEGMENTS)) world.remove(name, false);
@@ -185,7 +185,7 @@ test("archiver: a failed read while it resumes is not mistaken for damage", asyn
   assert.doesNotMatch(world.story, /damaged/u);
 });
 
-test("archiver: a stop while it verifies a full backup reports no damage", async (t) => {
+test("archiver: stopping during the verification of a full backup reports no damage", async (t) => {
   const [world, old] = await running();
   old.isKilled = true;
   const archiver = world.start();

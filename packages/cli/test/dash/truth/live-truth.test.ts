@@ -24,7 +24,7 @@ function headerOf(scene: Scene): string {
   return sceneHeader(scene, { name: "", right: "" }, 200, PAINT);
 }
 
-test("live view: under random faults, all that a frame claims is true in the simulator", async () => {
+test("live view: under random faults, every frame agrees with the simulator's actual state", async () => {
   const unseen = new Set(KNOWN_CLAIMS);
   for await (const { scene, sentence, run, where } of frames()) {
     const claims = claimsIn(sentence, run);
@@ -85,7 +85,7 @@ const FALSE_WORDINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
   "retry called refused": [/but it is a retry/u, "but the store refuses"],
 };
 
-test("live view: the check against the simulator catches every planted false claim", async () => {
+test("live view: the comparison with the simulator detects every deliberately falsified frame", async () => {
   const missed = new Set([...Object.keys({ ...LIES, ...FALSE_WORDINGS }), "header"]);
   for await (const { scene, sentence, run } of frames()) {
     for (const [subject, lie] of Object.entries(LIES).filter(([name]) => missed.has(name))) {

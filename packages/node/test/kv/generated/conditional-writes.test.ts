@@ -69,7 +69,7 @@ function checkSeed(seed: number, seen: Set<unknown>): void {
   assert.deepEqual(direct.observe(), planned.observe());
 }
 
-test("conditional writes: the direct path gives the replies, events and hashes of the general one", () => {
+test("conditional writes: the fast path gives the same replies, events and hashes as the general transaction path", () => {
   const seen = new Set<unknown>();
   for (let seed = 1; seed <= SEEDS; seed++) {
     try {

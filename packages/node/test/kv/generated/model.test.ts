@@ -34,7 +34,7 @@ function checkSeed(seed: number): void {
   }
 }
 
-test("store: generated changes have the results, events and history that the model gives", () => {
+test("store: the results, events and history of random changes match the model", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     try {
       checkSeed(seed);

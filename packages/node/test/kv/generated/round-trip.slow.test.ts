@@ -40,18 +40,18 @@ const someCuts =
 
 // Rules: 44
 for (const level of LEVELS) {
-  test(`round trip at level ${level}: after every prefix, with a compaction at every revision`, async () => {
+  test(`snapshot round trip at store level ${level}: preserves the state at every log index and compaction revision`, async () => {
     await checkSeeds(level === NEWEST_LEVEL ? 6 : 2, { requests: 25, level }, (cuts) =>
       cuts.flat(),
     );
   });
 
-  test(`round trip at level ${level}: at random points of long runs`, async () => {
+  test(`snapshot round trip at store level ${level}: preserves the state at random points of long runs`, async () => {
     await checkSeeds(level === NEWEST_LEVEL ? 12 : 3, { requests: 250, level }, someCuts(5));
   });
 }
 
-test("round trip: after a restore from a backup, at every level", async () => {
+test("snapshot round trip: preserves the state after a restore from a backup, at every store level", async () => {
   for (const level of LEVELS) {
     await checkSeeds(2, { requests: 120, level }, (cuts, random) =>
       someCuts(3)(cuts.slice(1), random).map(({ prefix }) => ({
@@ -63,13 +63,13 @@ test("round trip: after a restore from a backup, at every level", async () => {
   }
 });
 
-test("round trip: with the longest values, before and after the level that allows them", async () => {
+test("snapshot round trip: preserves the state with maximum-size values, at an old and the newest store level", async () => {
   for (const level of [5, NEWEST_LEVEL] as const) {
     await checkSeeds(3, { requests: 150, level, valueBytes: VALUE_MAX_BYTES }, someCuts(2));
   }
 });
 
-test("round trip: the runs get every reply, and the refusals that depend on the state", () => {
+test("snapshot round trip: the generated runs cover every reply type and the state-dependent errors", () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 12; seed++) {
     const options = { requests: 250, level: NEWEST_LEVEL };

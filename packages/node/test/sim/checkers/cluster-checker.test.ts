@@ -128,33 +128,33 @@ interface Breach {
  */
 const BREACHES: readonly Breach[] = [
   {
-    claim: "a state that no server can be in (§5.3)",
+    claim: "a commitIndex beyond the end of the log (§5.3)",
     invariant: null,
     says: /^commitIndex exceeds lastLogIndex/u,
     breach: (cluster) => cluster.shows("n1", { commitIndex: 1 }),
   },
   {
-    claim: "a term that falls (§5.1)",
+    claim: "a decreasing currentTerm (§5.1)",
     invariant: null,
     says: /^currentTerm decreased/u,
     breach: (cluster) => cluster.shows("n1", { currentTerm: 0 }),
   },
   {
-    claim: "a second leader of a term, by its state (§5.2)",
+    claim: "two nodes in the leader role in one term (§5.2)",
     invariant: "Election Safety",
     says: /^term 1 has two leaders: n1 and n2$/u,
     given: (cluster) => cluster.leads("n1", 1, { log: [FIRST] }),
     breach: (cluster) => cluster.leads("n2", 1, { log: [FIRST] }),
   },
   {
-    claim: "a second leader of a term, by what it sends (§5.2)",
+    claim: "an AppendEntries from a second leader in the same term (§5.2)",
     invariant: "Election Safety",
     says: /^term 1 has two leaders: n1 and n2$/u,
     given: (cluster) => cluster.leads("n1", 1, { log: [FIRST] }),
     breach: (cluster) => cluster.checker.messageSent("n2", "n3", appendEntries({ term: 1 })),
   },
   {
-    claim: "a leader without what was committed before its term (§5.4)",
+    claim: "a leader that lacks an entry committed in an earlier term (§5.4)",
     invariant: "Leader Completeness",
     says: /^n3 leads in term 2 without the log up to entry 1, which was committed in term 1$/u,
     given: (cluster) => {
@@ -173,7 +173,7 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "a leader that believes of a follower what its disk has not (§5.3)",
+    claim: "a matchIndex beyond the entries on the follower's disk (§5.3)",
     invariant: "Replication Belief",
     says: /^n1 believes that n3 holds its log up to 1: it does not$/u,
     given: (cluster) => {
@@ -193,14 +193,14 @@ const BREACHES: readonly Breach[] = [
     breach: (cluster) => cluster.leads("n1", 2, { log: [entryOf(1, 2), entryOf(2, 2)] }),
   },
   {
-    claim: "two logs in memory that differ before an equal entry (§5.3)",
+    claim: "two in-memory logs with different entries at the same index and term (§5.3)",
     invariant: "Log Matching",
     says: /^n2 has entry 1 of term 1, but its log up to there differs/u,
     given: (cluster) => cluster.shows("n1", { log: [FIRST] }),
     breach: (cluster) => cluster.shows("n2", { log: [entryOf(1, 1, "b")] }),
   },
   {
-    claim: "two logs on disks that differ before an equal entry (§5.3)",
+    claim: "two on-disk logs with different entries at the same index and term (§5.3)",
     invariant: "Log Matching",
     says: /^n2 has entry 1 of term 1, but its log up to there differs/u,
     given: (cluster) => cluster.stores("n1", { hardState: hardState(1, null), entries: [FIRST] }),
@@ -210,7 +210,7 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "a second vote in a term, whatever was stored since (§5.2)",
+    claim: "a second vote in a term, even after a later term was stored (§5.2)",
     invariant: "One Vote Per Term",
     says: /^n3 voted for n1 and for n2 in term 1$/u,
     given: (cluster) => {
@@ -222,7 +222,7 @@ const BREACHES: readonly Breach[] = [
     breach: (cluster) => cluster.checker.messageSent("n3", "n2", vote(1)),
   },
   {
-    claim: "a candidate that voted for another (§5.2)",
+    claim: "a candidate that already voted for another node in the same term (§5.2)",
     invariant: "One Vote Per Term",
     says: /^n3 voted for n1 and for n3 in term 1$/u,
     given: (cluster) => {
@@ -243,27 +243,27 @@ const BREACHES: readonly Breach[] = [
     breach: (cluster) => cluster.checker.messageSent("n3", "n1", vote(1)),
   },
   {
-    claim: "a stored term that falls (§5.1)",
+    claim: "a decreasing term on disk (§5.1)",
     invariant: "Term Monotone",
     says: /^the stored term of n1 fell from 2 to 1$/u,
     given: (cluster) => cluster.votes("n1", 2, null),
     breach: (cluster) => cluster.votes("n1", 1, null),
   },
   {
-    claim: "a commitment that no quorum's disks hold (§5.4.2)",
+    claim: "a committed entry that is not durable on a quorum (§5.4.2)",
     invariant: "Committed On Quorum",
     says: /no quorum has it on disk$/u,
     breach: (cluster) => cluster.leads("n1", 1, { log: [FIRST], commitIndex: 1 }),
   },
   {
-    claim: "a commitment by counting an entry of an earlier term (§5.4.2)",
+    claim: "a leader that commits an earlier term's entry by counting replicas (§5.4.2)",
     invariant: "Committed On Quorum",
     says: /^a leader of term 2 committed up to entry 1, which is of term 1$/u,
     given: (cluster) => cluster.stored([FIRST]),
     breach: (cluster) => cluster.leads("n1", 2, { log: [FIRST, entryOf(2, 2)], commitIndex: 1 }),
   },
   {
-    claim: "a target that lacks an entry (Diss. §3.10)",
+    claim: "a TimeoutNow sent to a follower that has not caught up (Diss. §3.10)",
     invariant: "Leadership Transfer",
     says: /^n1 sent TimeoutNow to n3, which has only 0 of 1 entries$/u,
     given: (cluster) => {
@@ -275,7 +275,7 @@ const BREACHES: readonly Breach[] = [
     breach: (cluster) => cluster.checker.messageSent("n1", "n3", TAKE_OVER),
   },
   {
-    claim: "a lease that goes on after another was asked to lead (Diss. §6.4.1)",
+    claim: "a leader that still serves lease reads after sending TimeoutNow (Diss. §6.4.1)",
     invariant: "Leadership Transfer",
     says: /^n1 sent TimeoutNow, but would still serve lease reads$/u,
     given: (cluster) => {
@@ -288,7 +288,7 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "a command that is taken while a leader hands over (Diss. §3.10)",
+    claim: "a command accepted during a leadership transfer (Diss. §3.10)",
     invariant: "Leadership Transfer",
     says: /^n1 accepted command 2 during a transfer to n2$/u,
     given: (cluster) => cluster.leads("n1", 1, { log: [FIRST], transferTarget: "n2" }),
@@ -297,7 +297,7 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "members that forget whom they removed (§6)",
+    claim: "a configuration that does not list a removed member as retired (§6)",
     invariant: "Configuration Safety",
     says: /^the configuration at 1 does not list n3 as retired$/u,
     breach: (cluster) => {
@@ -325,7 +325,7 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "a change of members beside one that is not committed (§6)",
+    claim: "a membership change while another is uncommitted (§6)",
     invariant: "Configuration Safety",
     says: /^n1 appended a configuration at 3 while the one at 2 is uncommitted$/u,
     given: (cluster) => {
@@ -339,13 +339,13 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "members in use that are not those of the log (§6)",
+    claim: "a node that does not use the latest configuration in its log (§6)",
     invariant: "Configuration Safety",
     says: /^n1 uses the configuration of entry 0, .* the latest is at 1/u,
     breach: (cluster) => cluster.shows("n1", { log: [membersAt(1, 1, JOINED)] }),
   },
   {
-    claim: "a snapshot that carries other members than those of its index (§7)",
+    claim: "a snapshot with the wrong configuration for its index (§7)",
     invariant: "Configuration Safety",
     says: /^n3 uses the configuration of entry 1, .* the latest is at 0/u,
     given: (cluster) => {
@@ -360,7 +360,7 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "a campaign by a server that is no voter (Diss. §4.2.2)",
+    claim: "a campaign by a non-voter (Diss. §4.2.2)",
     invariant: "Configuration Safety",
     says: /^n4 campaigns, but is a voter in none of/u,
     breach: (cluster) => cluster.shows("n4", { role: "preCandidate", votesGranted: 1 }),
@@ -375,7 +375,7 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "more messages on their way than the window allows (Diss. §10.2.2)",
+    claim: "more messages in flight than the window allows (Diss. §10.2.2)",
     invariant: "Bounded Windows",
     says: /^5 messages of 0 bytes are in flight from n1 to n2/u,
     breach: (cluster) => {
@@ -393,7 +393,7 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "more commands taken than may be lost",
+    claim: "a leader that exceeds its limit of uncommitted bytes",
     invariant: "Bounded Windows",
     says: /^n1 accepted 198 uncommitted bytes/u,
     given: (cluster) => cluster.leads("n1", 1, { log: [FIRST] }),
@@ -401,7 +401,7 @@ const BREACHES: readonly Breach[] = [
       cluster.leads("n1", 1, { log: [FIRST, entryOf(2, 1, "x".repeat(100)), entryOf(3, 1, "x")] }),
   },
   {
-    claim: "an entry that is applied before those under it (§5.4.3)",
+    claim: "an entry applied out of order (§5.4.3)",
     invariant: "State Machine Safety",
     says: /^n1 applied entry 2 after entry 0$/u,
     given: (cluster) => {
@@ -412,7 +412,7 @@ const BREACHES: readonly Breach[] = [
     breach: (cluster) => cluster.checker.applied("n1", entryOf(2, 1), null, "state"),
   },
   {
-    claim: "another entry applied than the one that is committed (§5.4.3)",
+    claim: "an applied entry that differs from the committed entry (§5.4.3)",
     invariant: "State Machine Safety",
     says: /^n1 applied an entry at 1 that is not the committed one$/u,
     given: (cluster) => {
@@ -422,7 +422,7 @@ const BREACHES: readonly Breach[] = [
     breach: (cluster) => cluster.checker.applied("n1", entryOf(1, 1, "b"), null, "state"),
   },
   {
-    claim: "a snapshot that is not the state of its index (§7)",
+    claim: "a snapshot whose state differs from a replay up to its index (§7)",
     invariant: "Snapshot Equals Replay",
     says: /^the snapshot at 1 gave n2 a different state/u,
     given: (cluster) => {
@@ -452,7 +452,7 @@ for (const { claim, invariant, says, given, breach } of BREACHES) {
   });
 }
 
-test("cluster checker: catches a lease that outlasts the loyalty it rests on (Diss. §6.4.1)", () => {
+test("cluster checker: catches a read lease held after a quorum may vote for another leader (Diss. §6.4.1)", () => {
   const { checker } = new BrokenCluster();
   const { electionTicks } = RAFT_DEFAULTS;
   const start = (nodeId: NodeId): RaftCore => {
@@ -484,7 +484,7 @@ test("cluster checker: catches a lease that outlasts the loyalty it rests on (Di
   }, /^InvariantViolation: n1 would serve a lease read, but no quorum withholds its votes any more$/u);
 });
 
-test("cluster checker: catches a step against the rules when it looks (§5.2)", () => {
+test("cluster checker: catches a node that ignores its expired election timer (§5.2)", () => {
   const { checker } = new BrokenCluster();
   const disk = new SimDisk(MEMBERS, () => undefined);
   const config = { ...RAFT_DEFAULTS, nodeId: "n1" };

@@ -7,7 +7,7 @@ import { simulate } from "../../../../sim/src/campaign/simulation.ts";
 import type { CoverageCounts } from "../../../src/sim/checkers/coverage.ts";
 import { RARE_MARKS } from "../../../src/sim/checkers/coverage.ts";
 
-test("Coverage: what never happened is missing, and nothing else", () => {
+test("Coverage: missing() lists exactly the events that never occurred", () => {
   const coverage = new Coverage();
   assert.deepEqual(coverage.missing(), COVERAGE_MARKS);
   const other = new Coverage();
@@ -38,14 +38,14 @@ for (const mark of [
   "crashesThatLostWrites",
   "duplicatesAnswered",
 ] as const) {
-  test(`Coverage: a campaign without ${mark} is vacuous`, () => {
+  test(`Coverage: a simulation campaign with no ${mark} reports a coverage gap`, () => {
     const happened = { ...EVERYTHING, [mark]: 0 };
     assert.deepEqual(campaignOf(EFFECTIVE_SEEDS_MIN, happened).vacuousMarks(), [mark]);
     assert.deepEqual(campaignOf(EFFECTIVE_SEEDS_MIN, EVERYTHING).vacuousMarks(), []);
   });
 }
 
-test("Coverage: what is rare is missed from so many chances on, and not before", () => {
+test("Coverage: a rare event is reported as missing only after enough opportunities to occur", () => {
   for (const [mark, { of, atLeast }] of Object.entries(RARE_MARKS)) {
     const vacuous = (chances: number): readonly string[] => {
       const happened = of === "seeds" ? EVERYTHING : { ...EVERYTHING, [of]: chances };
@@ -57,7 +57,7 @@ test("Coverage: what is rare is missed from so many chances on, and not before",
   }
 });
 
-test("Coverage: what cleaning up does to the nodes is no fault that happened", async () => {
+test("Coverage: stopping the nodes at the end of a run is not counted as a crash", async () => {
   const sizes = { nodes: 3, "safety-ms": 1000 };
   const overrides = { storage: "sqlite", without: DISPENSABLE, sizes } as const;
   const { coverage, failure } = await simulate(3, { overrides });
@@ -66,7 +66,7 @@ test("Coverage: what cleaning up does to the nodes is no fault that happened", a
   assert.equal(coverage.count("crashesThatLostWrites"), 0);
 });
 
-test("Coverage: a campaign of few seeds may miss something, one of many is vacuous", async () => {
+test("Coverage: a simulation campaign with few seeds reports no coverage gaps", async () => {
   const campaign = new Campaign();
   await campaign.run(23);
   assert.ok(campaign.seedCount < EFFECTIVE_SEEDS_MIN);

@@ -45,7 +45,7 @@ test("History: a write that takes effect before it was sent is caught", () => {
   });
 });
 
-test("History: a read that misses what was acknowledged before it is caught (Diss. §6.4)", () => {
+test("History: catches a read that misses a previously acknowledged write (Diss. §6.4)", () => {
   const history = historyOf("a", "b");
   history.writeAcknowledged(operation(put("b")), 3);
   history.readAnswered(operation(null, history.floor), 3, Buffer.from("b"));
@@ -54,7 +54,7 @@ test("History: a read that misses what was acknowledged before it is caught (Dis
   });
 });
 
-test("History: a read that misses what another read saw before it is caught", () => {
+test("History: catches a read that returns an older value than a previous read", () => {
   const history = historyOf("a", "b");
   history.readAnswered(operation(null), 3, Buffer.from("b"));
   assertViolates("Fresh Reads", () => {
@@ -62,7 +62,7 @@ test("History: a read that misses what another read saw before it is caught", ()
   });
 });
 
-test("History: a read of a value that the log does not give is caught", () => {
+test("History: catches a read whose value does not match the log", () => {
   const history = historyOf("a");
   history.readAnswered(operation(null), 1, null);
   for (const value of [null, Buffer.from("b")]) {
@@ -70,7 +70,7 @@ test("History: a read of a value that the log does not give is caught", () => {
   }
 });
 
-test("History: after a delete a key is gone", () => {
+test("History: catches a read that returns a deleted key", () => {
   const history = historyOf("a");
   const data = encodeCommand({ kind: "delete", key });
   history.entryCommitted({ index: 3, term: 1, kind: "command", data });
@@ -78,7 +78,7 @@ test("History: after a delete a key is gone", () => {
   assertViolates("Fresh Reads", () => history.readAnswered(operation(null), 3, Buffer.from("a")));
 });
 
-test("History: a write that was called not applied must never appear", () => {
+test("History: a write reported as notApplied must never be committed", () => {
   const before = historyOf("a");
   assertViolates("Honest Outcomes", () => before.writeRefused(operation(put("a"))));
   const after = historyOf();
@@ -95,7 +95,7 @@ test("History: a write that was sent once must not be committed twice", () => {
   });
 });
 
-test("History: an entry that is no command must say so on every node, and nothing else", () => {
+test("History: every node must apply a malformed command as invalid, and a well-formed command as valid", () => {
   const history = historyOf("a");
   const nonsense = { index: 3, term: 1, kind: "command", data: Buffer.from("?") } as const;
   history.entryCommitted(nonsense);
@@ -108,7 +108,7 @@ test("History: an entry that is no command must say so on every node, and nothin
   });
 });
 
-test("History: a condition holds as the log says, whatever the client was told", () => {
+test("History: catches a reply to a conditional write that contradicts the log", () => {
   const history = historyOf("a", "b");
   const commit = (index: number, value: string, ifRevision: number): void => {
     const text = Buffer.from(value);
@@ -125,7 +125,7 @@ test("History: a condition holds as the log says, whatever the client was told",
   });
 });
 
-test("History: a client that knows its session is over makes no change in it (Diss. §6.3)", () => {
+test("History: catches a write in a session that the client knew had expired (Diss. §6.3)", () => {
   const history = new History();
   const commit = (index: number, value: string, clusterTimeMs: number): void => {
     const command = { kind: "put", key, value: Buffer.from(value) } as const;
@@ -149,7 +149,7 @@ test("History: a client that knows its session is over makes no change in it (Di
   assertViolates("Exactly Once", () => commit(4, "c", 2000));
 });
 
-test("History: a lease that expires at a batch's cluster time is gone for its first change", () => {
+test("History: a lease that expires at a batch's timestamp has expired for the batch's first write", () => {
   const options = { lease: "1", ignoreValue: false, ignoreLease: false, prevKv: false };
   const success = [{ kind: "put", key, value: key, ...options }] as const;
   const transaction = { compare: [], success, failure: [] };

@@ -35,18 +35,18 @@ function pausedFor(pauseMs: number): LeaseMonitor {
   return watch;
 }
 
-test("LeaseMonitor: a lease of a round from before a stall is caught (Diss. §6.4.1)", () => {
+test("LeaseMonitor: catches a read lease based on a heartbeat round from before a stall (Diss. §6.4.1)", () => {
   const watch = pausedFor(STALL_MS + 1);
   watch.check(viewOf({ currentTerm: 2, confirmedRound: 6 }));
   watch.check(viewOf({ currentTerm: 3, confirmedRound: 1 }));
   assertViolates("Fresh Reads", () => watch.check(viewOf({ currentTerm: 2, confirmedRound: 5 })));
 });
 
-test("LeaseMonitor: a pause that is shorter than a missed beat is no stall (Diss. §6.4.1)", () => {
+test("LeaseMonitor: a pause within the stall threshold keeps the read lease valid (Diss. §6.4.1)", () => {
   pausedFor(STALL_MS).check(viewOf({ currentTerm: 2, confirmedRound: 5 }));
 });
 
-test("lease: one that no quorum has to wait for is caught, of each half while joint (Diss. §6.4.1)", () => {
+test("read lease: a quorum must withhold its votes, in both halves of a joint configuration (Diss. §6.4.1)", () => {
   const members = configurationOf({
     voters: ["n1", "n2", "n3"],
     votersOutgoing: ["n3", "n4", "n5"],
@@ -63,13 +63,13 @@ test("lease: one that no quorum has to wait for is caught, of each half while jo
   check([members, configurationOf({ voters: ["n1", "n2", "n3"] })], ["n1", "n2"]);
 });
 
-test("lease: a read of what is not applied, or of less than clients know, is caught (Diss. §6.4.1)", () => {
+test("read lease: catches a read index that is not yet applied, or older than clients have seen (Diss. §6.4.1)", () => {
   checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 7);
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 6 }, 5));
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 8));
 });
 
-test("cluster time: a stamp more than a grace period before what is applied is caught (Diss. §6.3)", () => {
+test("cluster time: catches a timestamp more than a grace period behind the applied time (Diss. §6.3)", () => {
   checkStamp("n1", 7, 7 + GRACE_MAX_MS);
   assertViolates("Monotone Progress", () => checkStamp("n1", 6, 7 + GRACE_MAX_MS));
 });
@@ -84,7 +84,7 @@ class RacingStore extends KvStateMachine {
   }
 }
 
-test("seeded bug: a stamp more than a grace period before what is applied is caught (Diss. §6.3)", async () => {
+test("seeded bug: the simulator catches a timestamp more than a grace period behind the applied time (Diss. §6.3)", async () => {
   const parts = { createStateMachine: () => new RacingStore() };
   const { failure } = await simulate(1, { parts, overrides: { fabric: "messages" } });
   assert.equal(failure?.invariant, "Monotone Progress");

@@ -31,7 +31,7 @@ test("ElectionLedger: a term with two leaders breaks Election Safety (§5.2)", (
   assertViolates("Election Safety", () => ledger.leaderSeen(3, "n2"));
 });
 
-test("VoteLedger: a second vote in a term is caught, also for itself (§5.2)", () => {
+test("VoteLedger: catches a second vote in a term, including a node's vote for itself (§5.2)", () => {
   const ledger = new VoteLedger();
   ledger.voteGranted(3, "n1", "n2");
   ledger.voteGranted(3, "n1", "n2");
@@ -40,7 +40,7 @@ test("VoteLedger: a second vote in a term is caught, also for itself (§5.2)", (
 });
 
 // Rules: S13
-test("LogMatching: equal index and term with another history is caught (§5.3)", () => {
+test("LogMatching: catches logs that share an index and term but differ before it (§5.3)", () => {
   const logs = new LogMatching();
   const one = hashes([entryOf(1, 1, "a"), entryOf(2, 2, "b")]);
   const other = hashes([entryOf(1, 1, "x"), entryOf(2, 2, "b")]);
@@ -61,13 +61,13 @@ test("CommittedLedger: a committed entry that changes is caught (§5.4.3)", () =
   });
 });
 
-test("CommittedLedger: a gap in what is committed is caught", () => {
+test("CommittedLedger: catches a gap in the committed entries", () => {
   const ledger = ledgerOf([entryOf(1, 1)], 1);
   assertViolates("Committed Immutable", () => ledger.committed("n1", 1, entryOf(3, 1), 7));
 });
 
 // Rules: S13
-test("CommittedLedger: a leader must hold what earlier terms committed (§5.4)", () => {
+test("CommittedLedger: a leader must hold all entries committed in earlier terms (§5.4)", () => {
   const entries = [entryOf(1, 1, "a"), entryOf(2, 3, "b")];
   const ledger = ledgerOf(entries.slice(0, 1), 1);
   ledger.committed("n1", 3, entryOf(2, 3, "b"), hashes(entries)(2) ?? 0);
@@ -89,7 +89,7 @@ test("CommittedLedger: only the committed entry may be applied (§5.4.3)", () =>
   assertViolates("State Machine Safety", () => ledger.applied("n2", entryOf(2, 1, "b"), "state"));
 });
 
-test("CommittedLedger: equal entries that make different states are caught", () => {
+test("CommittedLedger: catches nodes that reach different states from the same entries", () => {
   const ledger = ledgerOf([entryOf(1, 1, "a")], 1);
   ledger.applied("n1", entryOf(1, 1, "a"), "one state");
   assertViolates("Determinism", () => ledger.applied("n2", entryOf(1, 1, "a"), "another state"));

@@ -10,7 +10,7 @@ function follow(mirror: LogMirror, log: readonly LogEntry[]): LogChange {
   return mirror.follow(log.length, (index) => log[index - 1] ?? null);
 }
 
-test("LogMirror: sees what was appended, replaced and cut", () => {
+test("LogMirror: detects appended, replaced and truncated entries", () => {
   const mirror = new LogMirror();
   const log = [entryOf(1, 1, "a"), entryOf(2, 1, "b"), entryOf(3, 1, "c")];
   assert.deepEqual(follow(mirror, log), { truncatedFrom: null, newFrom: 1 });
@@ -21,7 +21,7 @@ test("LogMirror: sees what was appended, replaced and cut", () => {
   assert.equal(mirror.lastIndex, 2);
 });
 
-test("LogMirror: an entry that was only copied is no truncation", () => {
+test("LogMirror: replacing entries with equal copies is not reported as a truncation", () => {
   const mirror = new LogMirror();
   follow(mirror, [entryOf(1, 1, "a"), entryOf(2, 1, "b")]);
   const before = mirror.chainHashAt(2);
@@ -47,7 +47,7 @@ test("LogMirror: a hole and a misplaced entry are caught (§5.3)", () => {
   }
 });
 
-test("LogMirror: follows a log whose start a snapshot took the place of (§7)", () => {
+test("LogMirror: follows a log whose prefix was replaced by a snapshot (§7)", () => {
   const whole = new LogMirror();
   const mirror = new LogMirror((index) => whole.chainHashAt(index));
   const log = [entryOf(1, 1, "a"), entryOf(2, 1, "b"), entryOf(3, 1, "c"), entryOf(4, 1, "d")];

@@ -15,7 +15,7 @@ const hardState = (currentTerm: number, votedFor: string | null, commitIndex = 0
   commitIndex,
 });
 
-test("durable progress: a stored term that falls is caught (§5.1)", () => {
+test("durable progress: catches a decreasing term on disk (§5.1)", () => {
   const before = hardState(3, null);
   const log = { lastIndex: 0, lastTerm: 0 };
   checkDurableProgress("n1", before, { hardState: hardState(3, "n2"), ...log });
@@ -36,7 +36,7 @@ test("durable progress: a stored vote that changes or is forgotten is caught (§
 });
 
 // Rules: 5
-test("durable progress: an entry ahead of the stored term is caught", () => {
+test("durable progress: catches a stored entry whose term exceeds the stored currentTerm", () => {
   assertViolates("Term Monotone", () => {
     const after = { hardState: hardState(3, null), lastIndex: 1, lastTerm: 4 };
     checkDurableProgress("n1", hardState(3, null), after);
@@ -44,14 +44,14 @@ test("durable progress: an entry ahead of the stored term is caught", () => {
 });
 
 // Rules: 56
-test("durable progress: a commit point ahead of the stored entries is caught", () => {
+test("durable progress: catches a stored commitIndex beyond the stored entries", () => {
   assertViolates("Monotone Progress", () => {
     const after = { hardState: hardState(3, null, 2), lastIndex: 1, lastTerm: 3 };
     checkDurableProgress("n1", hardState(3, null), after);
   });
 });
 
-test("view progress: currentTerm, vote, commitIndex and lastApplied never go back", () => {
+test("in-memory progress: currentTerm, vote, commitIndex and lastApplied never go back", () => {
   const before = viewOf({
     currentTerm: 3,
     votedFor: "n2",
@@ -86,7 +86,7 @@ test("commit quorum: an entry on a minority's disks is not committed (§5.4.2)",
   });
 });
 
-test("commit quorum: while joint, each half needs its majority; learners do not count (§6)", () => {
+test("commit quorum: a joint configuration needs a majority of each half, not counting learners (§6)", () => {
   const configuration = configurationOf({
     voters: ["n1", "n2", "n3"],
     votersOutgoing: ["n3", "n4", "n5"],
@@ -99,7 +99,7 @@ test("commit quorum: while joint, each half needs its majority; learners do not 
   });
 });
 
-test("replication belief: a matchIndex that the follower's disk does not bear is caught (§5.3)", () => {
+test("replication check: catches a matchIndex whose entry is not on the follower's disk (§5.3)", () => {
   const view = viewOf({ role: "leader", currentTerm: 3, lastLogIndex: 4 });
   const peer = peerOf({ matchIndex: 2, nextIndex: 3 });
   const own = (index: number): number => index * 11;
@@ -120,13 +120,13 @@ test("replication belief: a matchIndex that the follower's disk does not bear is
   });
 });
 
-test("commit term: a leader that counts copies of an earlier term's entry is caught (§5.4.2)", () => {
+test("commit term: catches a leader that commits an earlier term's entry by counting replicas (§5.4.2)", () => {
   checkCommitTerm(4, 3, 3);
   assertViolates("Committed On Quorum", () => checkCommitTerm(4, 2, 3));
 });
 
 // Rules: S13
-test("leader append-only: a leader that cuts its own log is caught (§5.3)", () => {
+test("leader append-only: catches a leader that truncates its own log (§5.3)", () => {
   const leader = viewOf({ role: "leader", currentTerm: 3 });
   const follower = viewOf({ currentTerm: 3 });
   checkLeaderAppendOnly("n1", follower, leader, 4);

@@ -20,7 +20,7 @@ const campaign = (term: number, candidateId: string): RequestVote => ({
   leadershipTransfer: false,
 });
 
-test("promises: a granted vote must be on the disk (§5.2)", () => {
+test("durability: a granted vote must be on disk (§5.2)", () => {
   checkPromise("n1", "n2", grant(3), disk);
   checkPromise("n1", "n3", grant(2), disk);
   checkPromise("n1", "n3", { type: "RequestVoteReply", term: 4, voteGranted: false }, disk);
@@ -32,14 +32,14 @@ test("promises: a granted vote must be on the disk (§5.2)", () => {
   }
 });
 
-test("promises: a candidate's own vote must be on its disk before it asks (§5.2)", () => {
+test("durability: a candidate's own vote must be on disk before it requests votes (§5.2)", () => {
   checkPromise("n2", "n3", campaign(3, "n2"), disk);
   assertViolates("Durability Before Promise", () => {
     checkPromise("n1", "n3", campaign(3, "n1"), disk);
   });
 });
 
-test("promises: acknowledged entries must be on the disk, in a term that is (§5.3)", () => {
+test("durability: entries and the current term must be on disk before the entries are acknowledged (§5.3)", () => {
   checkPromise("n1", "n2", acknowledgement(3, 5), disk);
   checkPromise("n1", "n2", { ...acknowledgement(4, 9), success: false }, disk);
   assertViolates("Durability Before Promise", () => {
@@ -50,7 +50,7 @@ test("promises: acknowledged entries must be on the disk, in a term that is (§5
   });
 });
 
-test("promises: a leader's own vote must be on its disk, or it did not win (§5.2)", () => {
+test("durability: a leader's vote for itself must be on disk (§5.2)", () => {
   checkOwnVote("n2", 3, disk);
   assertViolates("Durability Before Promise", () => checkOwnVote("n2", 4, disk));
   assertViolates("Durability Before Promise", () => checkOwnVote("n1", 3, disk));

@@ -28,7 +28,7 @@ function copy(clusterTimeMs: number): Uint8Array {
   return encodeCommand(command, { clusterTimeMs, session });
 }
 
-test("SessionLedger: a repeat with another answer than the first is caught (Diss. §6.3)", () => {
+test("SessionLedger: catches a duplicate write whose result differs from the original's (Diss. §6.3)", () => {
   const [ledger, copies] = ledgerOf(2, 3);
   for (const entry of copies) ledger.applied("n1", entry, done);
   assert.equal(ledger.firstOf(1, 1), 2);
@@ -40,7 +40,7 @@ test("SessionLedger: a repeat with another answer than the first is caught (Diss
   }
 });
 
-test("SessionLedger: a change after the end of its session must do nothing (Diss. §6.3)", () => {
+test("SessionLedger: a write in an expired session must have no effect (Diss. §6.3)", () => {
   const [ledger, copies] = ledgerOf(2000);
   for (const entry of copies) ledger.applied("n1", entry, expired);
   assertViolates("Exactly Once", () => {
@@ -49,7 +49,7 @@ test("SessionLedger: a change after the end of its session must do nothing (Diss
   assertViolates("Exactly Once", () => ledger.acknowledged(1, 1, done));
 });
 
-test("SessionLedger: an answer that no execution gave is caught (Diss. §6.3)", () => {
+test("SessionLedger: catches a client reply that matches no applied result (Diss. §6.3)", () => {
   const [ledger, copies] = ledgerOf(2);
   for (const entry of copies) ledger.applied("n1", entry, done);
   assert.equal(ledger.acknowledged(1, 1, done), 2);

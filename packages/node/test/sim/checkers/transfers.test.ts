@@ -8,7 +8,7 @@ import {
 import { entryOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 
-test("transfers: a target that lacks entries on its disk is caught (Diss. §3.10)", () => {
+test("leadership transfer: catches a target that lacks entries on its disk (Diss. §3.10)", () => {
   const view = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const entryAt = (index: number): LogEntry => entryOf(index, 1);
   checkTarget("n1", view, { to: "n2", lastIndex: 5 }, entryAt);
@@ -18,7 +18,7 @@ test("transfers: a target that lacks entries on its disk is caught (Diss. §3.10
   });
 });
 
-test("transfers: a joint change may end in the step in which the target is asked (Raft §6)", () => {
+test("leadership transfer: the target may lack a configuration entry appended in the same step (Raft §6)", () => {
   const view = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const entryAt = (index: number): LogEntry => ({ ...entryOf(index, 1), kind: "configuration" });
   checkTarget("n1", view, { to: "n2", lastIndex: 4 }, entryAt);
@@ -27,7 +27,7 @@ test("transfers: a joint change may end in the step in which the target is asked
   });
 });
 
-test("transfers: a command that is taken meanwhile is caught, members are not (Diss. §3.10)", () => {
+test("leadership transfer: catches a command appended mid-transfer, but allows configuration entries (Diss. §3.10)", () => {
   const before = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const after = viewOf({ transferTarget: "n2", lastLogIndex: 6 });
   checkNoProposals("n1", before, after, (index) => ({
@@ -41,7 +41,7 @@ test("transfers: a command that is taken meanwhile is caught, members are not (D
   });
 });
 
-test("transfers: a lease that goes on after another was asked to lead is caught (Diss. §6.4.1)", () => {
+test("leadership transfer: catches a read lease that is kept after TimeoutNow was sent (Diss. §6.4.1)", () => {
   checkNoLease("n1", null);
   assertViolates("Leadership Transfer", () => checkNoLease("n1", 7));
 });

@@ -22,7 +22,7 @@ function stored(disk: SimDisk): string[] {
 }
 
 // Rules: 61
-test("SimDisk: what was not synced is not durable, and a crash loses all but a prefix of it", () => {
+test("SimDisk: unsynced batches are not durable, and only a prefix of them survives a crash", () => {
   for (const survivors of [0, 1, 2, 3]) {
     const disk = new SimDisk(configuration, () => {});
     disk.write(batch(1, [entry(1, 1)], 1));
@@ -49,7 +49,7 @@ test("SimDisk: a batch replaces the log from its first entry on", () => {
   assert.equal(disk.chainHashAt(3), null);
 });
 
-test("SimDisk: keeps the bytes that it was given, whatever becomes of the caller's", () => {
+test("SimDisk: copies written bytes, so later changes to the caller's buffer have no effect", () => {
   const disk = new SimDisk(configuration, () => {});
   const data = Buffer.from("given");
   disk.write(batch(1, [{ index: 1, term: 1, kind: "command", data }], 1));
@@ -75,7 +75,7 @@ function switchTo(index: number, keepsLog: boolean): PersistBatch {
   return { sequence: 9, hardState: null, entries: [], snapshot: { point, beforeFirst, keepsLog } };
 }
 
-test("SimDisk: a snapshot takes the place of the start of the log, or of all of it (§7)", () => {
+test("SimDisk: a snapshot replaces either a prefix of the log or the whole log (§7)", () => {
   const disk = new SimDisk(
     configuration,
     () => {},
@@ -99,7 +99,7 @@ test("SimDisk: a snapshot takes the place of the start of the log, or of all of 
   assert.equal(disk.recover().snapshot.lastIncludedIndex, 7);
 });
 
-test("SimDisk: damage cuts the log and leaves the vote floor until it is lifted (§5.4.1)", () => {
+test("SimDisk: damage truncates the log and records its former end as voteFloor until that is cleared (§5.4.1)", () => {
   const disk = new SimDisk(configuration, () => {});
   disk.write(batch(1, [entry(1, 1), entry(2, 1), entry(3, 2)], 2));
   disk.sync(1);

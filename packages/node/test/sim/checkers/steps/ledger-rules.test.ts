@@ -24,7 +24,7 @@ const VOTE = { type: "RequestVoteReply", term: 2, voteGranted: true } as const;
 const WRITES = { persist: { sequence: 1, hardState: null, entries: [] } };
 const SNAPSHOT = installSnapshot();
 
-test("answers: of two of the same words the one that is owed is given (Figure 2)", () => {
+test("expected replies: a reply that matches both an optional and a required reply counts as required (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isOwed: false });
   answers.expect({ ...VOTE, to: "n2", isOwed: true });
@@ -33,7 +33,7 @@ test("answers: of two of the same words the one that is owed is given (Figure 2)
   );
 });
 
-test("answers: one that is not owed, not this one, or left out is caught (Figure 2)", () => {
+test("expected replies: catches an unexpected, wrong or missing reply (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isOwed: true });
   answers.outputTaken(outputOf({}));
@@ -60,7 +60,7 @@ test("answers: one that is not owed, not this one, or left out is caught (Figure
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("answers: one that may be left out may not come after the write it would wait for", () => {
+test("expected replies: catches an optional reply that is emitted after its disk write was issued", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isOwed: false });
   answers.outputTaken(outputOf(WRITES));
@@ -69,7 +69,7 @@ test("answers: one that may be left out may not come after the write it would wa
   });
 });
 
-test("answers: what is cut may not be acknowledged, but for what the disk has or gets (Figure 2)", () => {
+test("expected replies: truncated entries may be acknowledged only if they were already sent to disk (Figure 2)", () => {
   const stored = (matchIndex: number) => appendReply({ term: 1, matchIndex });
   const holding = (...indexes: readonly number[]): ExpectedReplies => {
     // Entries 1 and 2 were there at the start, 3 is on its way to the disk.
@@ -111,7 +111,7 @@ test("answers: what is cut may not be acknowledged, but for what the disk has or
   give(twice, 3);
 });
 
-test("reads: a leader that answers before a quorum echoed a later round is caught (Diss. §6.4)", () => {
+test("reads: catches a leader that serves a read before a quorum confirms a later heartbeat round (Diss. §6.4)", () => {
   const leads = { role: "leader", round: 4, commitIndex: 7 } as const;
   const echo = (round: number, parts: Partial<AppendEntriesReply> = {}): Step => ({
     ...stepOf(leads),
@@ -155,7 +155,7 @@ test("reads: a leader that answers before a quorum echoed a later round is caugh
   }
 });
 
-test("reads: what was echoed or asked in another reign confirms nothing (Diss. §6.4)", () => {
+test("reads: catches a read confirmed by a request or heartbeat reply from an earlier leadership (Diss. §6.4)", () => {
   const leads = viewOf({ role: "leader", round: 4 });
   const follows = viewOf({ leaderId: "n2" });
   const message = refusal({ success: true, round: 4 });
@@ -178,7 +178,7 @@ test("reads: what was echoed or asked in another reign confirms nothing (Diss. �
   assertViolates("Rules Of A Step", () => asked.outputTaken(answered));
 });
 
-test("reads: a question that the network repeats is a question of its own (Diss. §6.4)", () => {
+test("reads: each duplicate of a ReadIndex request needs its own confirmation (Diss. §6.4)", () => {
   const reads = new ReadRules("n1", new Set());
   const question = { type: "ReadIndex", term: 1, requestId: 1 } as const;
   const message = { type: "ReadIndexReply", term: 1, requestId: 1, readIndex: 7 } as const;
@@ -195,7 +195,7 @@ test("reads: a question that the network repeats is a question of its own (Diss.
   assertViolates("Rules Of A Step", () => reads.outputTaken(answered));
 });
 
-test("transfers: one that is not given up after an election timeout is caught (Diss. §3.10)", () => {
+test("transfers: catches a leadership transfer that is not aborted after an election timeout (Diss. §3.10)", () => {
   const hands = { role: "leader", transferTarget: "n2" } as const;
   const tick = { ...stepOf(hands), input: { kind: "tick" } } as const;
   const wait = (rules: TransferRules, ticks: number): void => {
@@ -211,7 +211,7 @@ test("transfers: one that is not given up after an election timeout is caught (D
   assertViolates("Rules Of A Step", () => wait(rules, 1));
 });
 
-test("reads: one that outlives its leader, ends twice or has a used number is caught (Diss. §6.4)", () => {
+test("reads: catches a read that survives a leader change, completes twice or reuses a request id (Diss. §6.4)", () => {
   const used = new Set<number>();
   const reads = new ReadRules("n1", used);
   const followed = viewOf({ leaderId: "n2" });
@@ -229,7 +229,7 @@ test("reads: one that outlives its leader, ends twice or has a used number is ca
   assertViolates("Rules Of A Step", () => reads.outputTaken(outputOf({})));
 });
 
-test("retirement: a removed leader that asks nobody to take over is caught (Diss. §4.2.2)", () => {
+test("retirement: catches a removed leader that sends no TimeoutNow to an active voter (Diss. §4.2.2)", () => {
   const configuration = configurationOf({ voters: ["n2", "n3"] });
   const leads = {
     role: "leader",
@@ -258,7 +258,7 @@ test("retirement: a removed leader that asks nobody to take over is caught (Diss
   }
 });
 
-test("snapshots: pieces of what the log has are caught, and a log that goes with them (Figure 13)", () => {
+test("snapshots: catches storing an unexpected chunk, or discarding a log that matches the snapshot (Figure 13)", () => {
   const pieces = new ExpectedChunks("n1");
   const snapshotChunks = [{ from: "n2", message: SNAPSHOT }];
   pieces.expect(SNAPSHOT);
@@ -271,7 +271,7 @@ test("snapshots: pieces of what the log has are caught, and a log that goes with
   assertViolates("Rules Of A Step", () => checkReceivedStep(stepOf(before, drops, 1), SNAPSHOT));
 });
 
-test("snapshots: what a piece is answered before it is stored (Figure 13, step 1)", () => {
+test("snapshots: a chunk gets an immediate reply only for a stale term or a redundant snapshot (Figure 13, step 1)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", snapshotId: "s", isOwed: true };
   const refused = { ...answer, lastIncludedIndex: 0, nextOffset: 0, installed: false };
   for (const role of ["follower", "candidate", "leader"] as const) {
@@ -287,7 +287,7 @@ test("snapshots: what a piece is answered before it is stored (Figure 13, step 1
   }
 });
 
-test("snapshots: what is answered for a piece that is stored (Figure 13, steps 3 to 8)", () => {
+test("snapshots: the reply to a stored chunk gives the next offset or confirms the install (Figure 13, steps 3 to 8)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", term: 1, isOwed: true } as const;
   const of = { ...answer, lastIncludedIndex: 5, snapshotId: "s" };
   const followed = stepOf({ leaderId: "n2" });
@@ -300,7 +300,7 @@ test("snapshots: what is answered for a piece that is stored (Figure 13, steps 3
   }
 });
 
-test("answers: a piece that is answered as another one, or never, is caught (Figure 13)", () => {
+test("expected replies: catches a wrong or missing reply to a snapshot chunk (Figure 13)", () => {
   const reply = {
     type: "InstallSnapshotReply",
     term: 2,
@@ -328,7 +328,7 @@ test("answers: a piece that is answered as another one, or never, is caught (Fig
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("snapshots: a log without its window is caught (§7)", () => {
+test("snapshots: catches a compaction that keeps too few trailing entries (§7)", () => {
   const config = { ...CONFIG, trailingEntries: 3 };
   const taken = (before: number, after: number): void => {
     checkTakenStep({ ...stepOf({ firstLogIndex: before }, { firstLogIndex: after }), config }, 9);

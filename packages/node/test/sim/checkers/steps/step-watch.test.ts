@@ -67,7 +67,7 @@ function waitInVain(core: RaftCore): void {
   for (let tick = 0; tick < 2 * CONFIG.electionTicks; tick++) core.tick();
 }
 
-test("step watch: a core that keeps the rules goes on unseen", () => {
+test("StepMonitor: reports no violation for a correct Raft core", () => {
   const core = new RaftCore(...given());
   const watch = watched(core);
   elect(core);
@@ -75,13 +75,13 @@ test("step watch: a core that keeps the rules goes on unseen", () => {
   watch.observed(core.view());
 });
 
-test("step watch: a vote that is refused against Figure 2 is caught when it leaves (§5.2)", () => {
+test("StepMonitor: catches a vote refusal that contradicts Figure 2 (§5.2)", () => {
   const core = new NoVoter(...given());
   watched(core);
   assertViolates("Rules Of A Step", () => elect(core));
 });
 
-test("step watch: a voter that waits for ever is caught (§5.2)", () => {
+test("StepMonitor: catches a voter whose election timer never expires (§5.2)", () => {
   const core = new PatientCore(...given());
   watched(core);
   assertViolates("Rules Of A Step", () => waitInVain(core));
@@ -122,21 +122,21 @@ function asking(): ServerUnderTest {
 /** One for each kind of input that has rules of its own, beside ticks: without them nobody judges it. */
 const WRONG_STEPS: readonly WrongStep[] = [
   {
-    claim: "a voter that does not wait for the candidate that it voted for (§5.2)",
+    claim: "a voter that does not reset its election timer after granting a vote (§5.2)",
     says: /^n1 voted for n2, but did not reset its election timer$/u,
     server: following,
     input: (core) => core.receive("n2", requestVote({ term: 2 })),
     wrong: isWaitingOn,
   },
   {
-    claim: "a vote for a server that only asks for a pre-vote (Diss. §9.6)",
+    claim: "a pre-vote request that changes votedFor (Diss. §9.6)",
     says: /^a pre-vote request from n2 changed the state of n1$/u,
     server: following,
     input: (core) => core.receive("n2", preVote("n2", 2)),
     wrong: () => ({ votedFor: "n2" }),
   },
   {
-    claim: "a pre-vote of another term that counts (Diss. §9.6)",
+    claim: "a pre-vote counted towards the wrong term (Diss. §9.6)",
     says: /^n1 counted a pre-vote for term 9 towards term 1$/u,
     server: asking,
     input: (core) => {
@@ -145,28 +145,30 @@ const WRONG_STEPS: readonly WrongStep[] = [
     wrong: () => ({ votesGranted: 2 }),
   },
   {
-    claim: "a commit point that no leader told (§5.3)",
+    claim: "a follower's commitIndex beyond leaderCommit (§5.3)",
     says: /^n1 has commit index 1; the message from n2 implies 0$/u,
     server: following,
     input: (core) => core.receive("n2", appendEntries({ term: 1 })),
     wrong: () => ({ commitIndex: 1 }),
   },
   {
-    claim: "an answer of an earlier term that confirms a round (§5.3)",
+    claim: "a heartbeat round confirmed by a reply from an earlier term (§5.3)",
     says: /^n1 acted in term 1 on a reply of n2 from an earlier term$/u,
     server: leading,
     input: (core) => core.receive("n2", appendReply({ term: 0 })),
     wrong: () => ({ confirmedRound: 99 }),
   },
   {
-    claim: "a refusal of a request of an earlier reign that is a sign of life (§6.2)",
+    claim:
+      "a leader that treats the rejection of an earlier term's AppendEntries as peer activity (§6.2)",
     says: /^n1 acted in term 1 on a reply of n2 from an earlier term$/u,
     server: leading,
     input: (core) => core.receive("n2", appendReply({ term: 1, success: false })),
     wrong: ({ peers }) => ({ peers: peers.map((peer) => ({ ...peer, silentTicks: 9 })) }),
   },
   {
-    claim: "a refusal of a piece of an earlier reign that is a sign of life (§6.2)",
+    claim:
+      "a leader that treats the rejection of an earlier term's snapshot as peer activity (§6.2)",
     says: /^n1 acted in term 1 on a reply of n2 from an earlier term$/u,
     server: leading,
     input: (core) => {
@@ -182,28 +184,28 @@ const WRONG_STEPS: readonly WrongStep[] = [
     wrong: ({ peers }) => ({ peers: peers.map((peer) => ({ ...peer, silentTicks: 9 })) }),
   },
   {
-    claim: "a piece of a snapshot that is no sign of the leader (§7)",
+    claim: "a snapshot chunk that does not reset the election timer (§7)",
     says: /^n1 heard from its leader n2, but did not reset its election timer$/u,
     server: following,
     input: (core) => core.receive("n2", installSnapshot({ term: 1, lastIncludedIndex: 5 })),
     wrong: isWaitingOn,
   },
   {
-    claim: "a process that has ended, and is taken for active",
+    claim: "a leader that still treats an exited peer as active",
     says: /^n1 did not reset replication to n2, whose process has exited$/u,
     server: leading,
     input: (core) => core.peerDown("n2"),
     wrong: ({ peers }) => ({ peers: peers.map((peer) => ({ ...peer, recentlyActive: true })) }),
   },
   {
-    claim: "a snapshot that takes the whole log with it (§7)",
+    claim: "a compaction that keeps no trailing entries (§7)",
     says: /^the log of n1 begins at 9, its snapshot ends at 8: 4 trailing entries should have been kept$/u,
     server: applied,
     input: (core) => core.snapshotTaken(8),
     wrong: () => ({ firstLogIndex: 9 }),
   },
   {
-    claim: "entries that are dropped for a snapshot that they contain (Figure 13)",
+    claim: "a follower that drops entries for a snapshot that its log already covers (Figure 13)",
     says: /^n1 dropped entries for a snapshot at 6 that its log already covers$/u,
     server: applied,
     input: (core) => {
@@ -236,7 +238,7 @@ function assertRuleBroken(says: RegExp, act: () => void): void {
 }
 
 for (const { claim, says, server, input, wrong } of WRONG_STEPS) {
-  test(`step watch: catches ${claim}`, () => {
+  test(`StepMonitor: catches ${claim}`, () => {
     const right = server();
     const rightWatch = watchedServer(right);
     input(right.core);
@@ -250,7 +252,7 @@ for (const { claim, says, server, input, wrong } of WRONG_STEPS) {
   });
 }
 
-test("step watch: catches a leader that is removed and asks nobody to lead (Diss. §4.2.2)", () => {
+test("StepMonitor: catches a removed leader that does not transfer leadership (Diss. §4.2.2)", () => {
   const server = leading();
   const watch = watchedServer(server);
   const view = server.core.view();
@@ -264,7 +266,7 @@ test("step watch: catches a leader that is removed and asks nobody to lead (Diss
   });
 });
 
-test("step watch: catches a read that outlives its leader (Diss. §6.4)", () => {
+test("StepMonitor: catches a read that is not aborted when leadership is lost (Diss. §6.4)", () => {
   const server = leading();
   const watch = watchedServer(server);
   server.core.readIndex();
@@ -274,7 +276,7 @@ test("step watch: catches a read that outlives its leader (Diss. §6.4)", () => 
   });
 });
 
-test("step watch: catches a read that no quorum has confirmed (Diss. §6.4)", () => {
+test("StepMonitor: catches a read that no quorum has confirmed (Diss. §6.4)", () => {
   for (const from of ["n1", "n2"]) {
     const server = leading();
     const takeOutput = server.core.takeOutput.bind(server.core);
@@ -298,7 +300,7 @@ function confirmed(requestId: number): ReadIndexReply {
   return { type: "ReadIndexReply", term: 1, requestId, readIndex: 1 };
 }
 
-test("step watch: catches a transfer that is never given up (Diss. §3.10)", () => {
+test("StepMonitor: catches a leadership transfer that never times out (Diss. §3.10)", () => {
   const { core } = leading();
   const watch = watchedServer({ core });
   watch.observed({ ...core.view(), transferTarget: "n2" });
@@ -310,7 +312,7 @@ test("step watch: catches a transfer that is never given up (Diss. §3.10)", () 
   });
 });
 
-test("step watch: catches an acknowledgement of what is cut before a disk has it (Figure 2)", () => {
+test("StepMonitor: catches an acknowledgement of entries that were truncated before reaching disk (Figure 2)", () => {
   const installed = installSnapshot({ term: 1, lastIncludedIndex: 6 });
   const other = { leaderId: "n3", term: 2, prevLogIndex: 1, prevLogTerm: 1 } as const;
   const cuts: readonly ((core: RaftCore) => void)[] = [
@@ -339,7 +341,7 @@ test("step watch: catches an acknowledgement of what is cut before a disk has it
   }
 });
 
-test("step watch: a voter is loyal for an election timeout since it heard or started (Diss. §6.4.1)", () => {
+test("StepMonitor: a voter withholds votes for one election timeout after startup or leader contact (Diss. §6.4.1)", () => {
   const server = following();
   const watch = watchedServer(server);
   const wait = (ticks: number): void => {
@@ -358,7 +360,7 @@ test("step watch: a voter is loyal for an election timeout since it heard or sta
   assert.equal(watchOfLeader.isLoyal, true);
 });
 
-test("step watch: a request that is refused cuts nothing (Figure 2)", () => {
+test("StepMonitor: a rejected AppendEntries does not count as a log truncation (Figure 2)", () => {
   const { core } = following();
   watchedServer({ core });
   core.receive("n2", appendEntries({ term: 1, entries: [entryOf(1, 1), entryOf(2, 1)] }));
@@ -369,7 +371,7 @@ test("step watch: a request that is refused cuts nothing (Figure 2)", () => {
   assert.equal(message.type === "AppendEntriesReply" && message.matchIndex, 2);
 });
 
-test("step watch: catches bytes that are stored of a snapshot which the log has (Figure 13)", () => {
+test("StepMonitor: catches a follower that stores a snapshot that its log already covers (Figure 13)", () => {
   const server = applied();
   const message = installSnapshot({ term: 1, lastIncludedIndex: 6 });
   const takeOutput = server.core.takeOutput.bind(server.core);
@@ -381,7 +383,7 @@ test("step watch: catches bytes that are stored of a snapshot which the log has 
   });
 });
 
-test("seeded bug: a cluster whose voters refuse against Figure 2 is caught at the step (§5.2)", async () => {
+test("seeded bug: the simulator catches voters that refuse votes contrary to Figure 2 (§5.2)", async () => {
   await assertCaughtAs(
     { createCore: (...from) => new NoVoter(...from), judgesSteps: true },
     "Rules Of A Step",
